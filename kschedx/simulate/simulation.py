@@ -106,7 +106,8 @@ class Simulation:
         # In the order in which they were created, or in reverse.
         if self.world.choose(2) == 0:
             return waiting
-        return sorted(waiting[::-1], key=lambda view: -view.priority)
+        newest_first = waiting[::-1]
+        return sorted(newest_first, key=lambda view: -view.priority)
 
     def _order_matters(self, one: PodView, other: PodView) -> bool:
         """Return whether it matters which of two pending pods is scheduled first.

@@ -4,12 +4,15 @@ from collections.abc import Iterator
 
 from kschedx.api.record import Record
 from kschedx.api.words import agree
+from kschedx.cluster.clock import Timing
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity, part_of
 from kschedx.gate.rules.rule import CheckContext, CheckRule
 from kschedx.gate.targets import CheckTarget
-from kschedx.simulate.scenarios.drain.node_loss import simulate_node_loss
+from kschedx.simulate import nodes
+from kschedx.simulate.simulation import Simulation
+from kschedx.simulate.world import World
 
 
 class _Loss(Record):
@@ -68,7 +71,11 @@ def _losses(applied: Applied, node: str) -> Iterator[tuple[ObjectName, _Loss]]:
             on_node[target.shown] = target
     if not on_node:
         return
-    after = simulate_node_loss(applied.control_plane, applied.after, node)
+    after = World(applied.control_plane, applied.after, Timing())
+    simulation = Simulation(after)
+    simulation.start()
+    nodes.remove(after, node)
+    simulation.run()
     for subject, target in on_node.items():
         before = [live for live in applied.pods(target) if live.active]
         here = sum(live.node == node for live in before)

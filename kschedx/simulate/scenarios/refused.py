@@ -132,11 +132,9 @@ class RefusalProblem(FixProblem[_Trial]):
         for refusal in self._refusals(trial.edits)[:1]:
             is_new = (refusal.code, refusal.about) not in trial.ended
             goes_on = is_new or any(isinstance(edit, RaiseQuota) for edit in trial.edits[-1:])
-            return (
-                next(self._extended(trial, refusal), None)
-                if goes_on and trial.depth < _MAX_EDITS
-                else None
-            )
+            if not goes_on or trial.depth >= _MAX_EDITS:
+                return None
+            return next(self._extended(trial, refusal), None)
         fix = self._outcome(trial.edits)
         return fix and replace(
             fix, approach=trial.approach, targeted=trial.approach < Approach.GIVE_UP
@@ -223,9 +221,8 @@ class RefusalProblem(FixProblem[_Trial]):
                 return None
             run = self.rollout.simulate(edits).run
             is_open = run.outcome is RolloutOutcome.NOT_CHECKED
-            then = (
-                f"{'The rest is not checked' if is_open else 'That is not enough'}: {run.reason}."
-            )
+            verdict = "The rest is not checked" if is_open else "That is not enough"
+            then = f"{verdict}: {run.reason}."
         elif self._simulates:
             pods = self._run(edits).store.pods_of_workload(Owner.of(self._item))
             pods = [live for live in pods if live.active]

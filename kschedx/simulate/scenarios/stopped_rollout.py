@@ -10,6 +10,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.pod import Pod
+from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import replace
 from kschedx.api.words import best_names, join_names
 from kschedx.api.workloads.deployment import Deployment
@@ -35,10 +36,9 @@ from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.order import ROLLBACK_PLACE
 from kschedx.fixes.prices import Dip
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.controllers.kinds import why_not_simulated
+from kschedx.simulate.controllers.kinds import controller_of, why_not_simulated
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.rollout.certain_end import CertainEnd
 from kschedx.simulate.scenarios.rollout.description import describe, displaced_pods, outcome_of
 from kschedx.simulate.scenarios.rollout.fixes import (
     MAX_LOOKS_FOR_SEARCH,
@@ -92,6 +92,38 @@ class _LimitedPolicy(SchedulingPolicy):
         )
         if world.store.workload_of(live) in world.watched and world.watched.issuperset(bound):
             raise _TooLongError
+
+
+class CertainEnd:
+    """Watches a rollout for the moment from which it can only complete, and moves no other pod.
+
+    That moment has come if nothing else happens in the cluster, no pod waits for the room that the
+    rollout frees, and the controller is sure of its own pods.
+    """
+
+    def __init__(self, owner: Owner) -> None:
+        self._owner = owner
+        self._steps = 0
+        self.reached = False
+
+    def check(self, world: World) -> bool:
+        """Return whether that moment has come. Call it whenever the controllers are idle."""
+        self._steps += 1
+        # The proof looks at every node, so it is tried at ever longer intervals.
+        if self._steps.bit_count() == 1 and self._is_undisturbed(world):
+            self.reached = controller_of(world, self._owner).is_sure_to_complete()
+        return self.reached
+
+    def _is_undisturbed(self, world: World) -> bool:
+        """Return whether only this workload has anything planned, and no pod waits."""
+        own = world.store.owned.get(self._owner, ())
+        quotas = world.snapshot.all(ResourceQuota).values()
+        return (
+            not world.not_checked
+            and not world.cluster.waiting
+            and all(each == self._owner or each in own for each in world.event_queue.subjects)
+            and not any(quota.namespace == self._owner.namespace for quota in quotas)
+        )
 
 
 def rolls_out(  # noqa: PLR0913
@@ -197,22 +229,26 @@ def _index_of(pod: Pod, item: StatefulSet) -> int | None:
 
 def recreation_fix(outdated_pod: Outdated, pod: Pod, cluster: ClusterView) -> Fix:
     """Return the fix that deletes the pod, so that it is recreated from the current template."""
+    then = ", and the rollout completes" if outdated_pod.rollout_completes else ""
     result = (
         f"StatefulSet {outdated_pod.workload.name} recreates it with revision "
-        f"{outdated_pod.current_revision}, which fits "
+        f"{outdated_pod.current_revision}, which fits {join_names(outdated_pod.nodes, 'or')}{then}"
     )
-    result += join_names(outdated_pod.nodes, "or")
-    if outdated_pod.rollout_completes:
-        result += ", and the rollout completes"
     edits: Edits = (RecreatePods((pod.key,)),)
     name = f"{outdated_pod.workload.namespace}/{outdated_pod.workload.name}"
     item = _stateful_set_of(pod, cluster.snapshot)
     index = _index_of(pod, item) if item is not None else None
     if outdated_pod.partition and index is not None:
         edits = (LowerPartition(name, index), *edits)
-    then = ", and the rollout completes" if outdated_pod.rollout_completes else ""
     effects = (f"It then fits {best_names(outdated_pod.nodes)}{then}.",)
     return Fix(edits, result, outdated_pod.nodes, steps=steps(edits, pod, cluster), effects=effects)
+
+
+def _stuck_rollout(pod: Pod, snapshot: Snapshot, plane: ControlPlane) -> StuckRollout | None:
+    if (item := rollable_owner(pod, snapshot)) is None:
+        return None
+    stuck = StuckRollout(Rollout(plane, snapshot, [item]).simulate())
+    return stuck if stuck.run.outcome is RolloutOutcome.DEADLOCK else None
 
 
 def strategy_fix(pod: Pod, cluster: ClusterView, control_plane: ControlPlane) -> Fix | None:
@@ -221,14 +257,10 @@ def strategy_fix(pod: Pod, cluster: ClusterView, control_plane: ControlPlane) ->
     The new strategy must let the pod be scheduled. If several strategies do, choose the one that
     updates the most pods. Return None if none does, or if the rollout is not stuck.
     """
-    item = rollable_owner(pod, cluster.snapshot)
-    if item is None:
-        return None
-    stuck = StuckRollout(Rollout(control_plane, cluster.snapshot, [item]).simulate())
-    if stuck.run.outcome is not RolloutOutcome.DEADLOCK:
+    if (stuck := _stuck_rollout(pod, cluster.snapshot, control_plane)) is None:
         return None
     best: tuple[SetStrategy | ChangeStrategy, RolloutRun, tuple[str, ...]] | None = None
-    for edit in leaner_strategies(item):
+    for edit in leaner_strategies(stuck.item):
         run = stuck.replay((edit,)).run
         nodes = _bound_nodes(run, pod.key)
         if not nodes and run.strategy_step is not None and run.outcome is RolloutOutcome.COMPLETES:
@@ -317,11 +349,7 @@ def fixes_for_whole_rollout(
 
     Return None if the rollout of the pod's workload is not stuck.
     """
-    item = rollable_owner(pod, snapshot)
-    if item is None:
-        return None
-    stuck = StuckRollout(Rollout(control_plane, snapshot, [item]).simulate())
-    if stuck.run.outcome is not RolloutOutcome.DEADLOCK:
+    if (stuck := _stuck_rollout(pod, snapshot, control_plane)) is None:
         return None
     fixes = rollout_fixes(stuck)
     replays = len(fixes.items) + len(fixes.avoid) + len(fixes.failed)

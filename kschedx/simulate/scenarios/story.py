@@ -109,22 +109,22 @@ def why_not_removed(world: World, live: LivePod) -> str:
     return "is deleted, but has not stopped long after its grace period"
 
 
-def preempted_pods(events: Sequence[SimulationEvent]) -> list[LivePod]:
-    """Return the pods that the scheduler preempts during these events."""
-    victims = {(e.at, key) for e in events if e.code == "preempts" for key in e.facts["victims"]}
-    return [e.pod for e in events if e.code == "deleted" and (e.at, e.pod.key) in victims]
-
-
 def preemption_warnings(
     events: Sequence[SimulationEvent], world: World, namespace: str = ""
 ) -> Iterator[str]:
     """Yield warnings about pods preempted in `events`, and about violated disruption budgets."""
-    victims = preempted_pods(events)
+    chosen = {(e.at, key) for e in events if e.code == "preempts" for key in e.facts["victims"]}
+    victims = [e.pod for e in events if e.code == "deleted" and (e.at, e.pod.key) in chosen]
     if victims:
         yield f"The scheduler evicts {name_pods(victims, world, namespace)} to make room."
     if bare := [relative_name(live.key, namespace) for live in victims if live.owner is None]:
         yield f"Nothing recreates {few_names(bare)}."
     yield from budget_warning(broken_budgets(events), namespace)
+
+
+def victims_of(events: Iterable[SimulationEvent]) -> tuple[str, ...]:
+    """Return the keys of the pods that these events preempt, in the order of eviction."""
+    return tuple(dict.fromkeys(key for e in events for key in e.facts.get("victims", ())))
 
 
 def broken_budgets(events: Iterable[SimulationEvent]) -> tuple[str, ...]:
@@ -136,7 +136,12 @@ def broken_budgets(events: Iterable[SimulationEvent]) -> tuple[str, ...]:
 def budget_warning(keys: Sequence[str], namespace: str) -> Iterator[str]:
     """Yield a warning that evictions violate the disruption budgets in `keys`, if any."""
     if names := [relative_name(key, namespace) for key in keys]:
-        yield f"That breaks PodDisruptionBudget{agree(len(names), '', 's')} {few_names(names)}."
+        yield f"That breaks {name_budgets(names)}."
+
+
+def name_budgets(names: Sequence[str]) -> str:
+    """Name disruption budgets, such as "PodDisruptionBudgets web and db"."""
+    return f"{agree(len(names), 'PodDisruptionBudget', 'PodDisruptionBudgets')} {few_names(names)}"
 
 
 def autoscaler_sentences(world: World, pending: LivePod | None) -> Iterator[str]:

@@ -1,7 +1,7 @@
 """The report of a simulated drain or node upgrade, with its outcome, blocked pods and workloads."""
 
 from collections import Counter
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from itertools import groupby
 from typing import Final
 
@@ -15,7 +15,7 @@ from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.kubectl import BlockReason, UnevictedPod
+from kschedx.simulate.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
 from kschedx.simulate.scenarios.drain.local_data import lost_claims
 from kschedx.simulate.scenarios.drain.maintenance import NodeStep, SimulatedMaintenance
 from kschedx.simulate.scenarios.drain.report import (
@@ -26,18 +26,10 @@ from kschedx.simulate.scenarios.drain.report import (
     DrainOutcome,
     DrainRun,
 )
+from kschedx.simulate.scenarios.story import victims_of
 from kschedx.simulate.scheduling import format_rejection, why_pending
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
-NEEDED_OPTION: Final = {
-    BlockReason.NO_CONTROLLER: "--force",
-    BlockReason.LOCAL_DATA: "--delete-emptydir-data",
-    BlockReason.DAEMON_SET: "--ignore-daemonsets",
-}
-"""The option, such as --force, that kubectl drain needs to evict certain pods.
-
-The key is the reason for which kubectl refuses the pod without that option.
-"""
 _REFUSED: Final = {
     BlockReason.NO_CONTROLLER: "no controller would recreate it",
     BlockReason.LOCAL_DATA: "emptyDir volumes, whose data would be lost",
@@ -107,14 +99,7 @@ class _Description:
             workloads=tuple(self._workloads()),
             budgets=tuple(self._budgets()),
             came_back=tuple(self._came_back()),
-            preempted=tuple(
-                dict.fromkeys(
-                    victim
-                    for event in self.world.events
-                    if event.code == "preempts"
-                    for victim in event.facts["victims"]
-                )
-            ),
+            preempted=victims_of(self.world.events),
             timeline=tuple(self._timeline()),
             not_checked=self._unsimulated_waits()
             or self._missing_kinds()
@@ -123,7 +108,7 @@ class _Description:
         )
 
     def _outcome(self) -> DrainOutcome:
-        if not self.simulated.world.settled:
+        if not self.world.settled:
             return DrainOutcome.NOT_CHECKED
         if self.simulated.stopped_at:
             return DrainOutcome.NOT_CHECKED if self._unsimulated_waits() else DrainOutcome.STUCK
@@ -187,21 +172,16 @@ class _Description:
                     what = "emptyDir volumes, which are only scratch space"
                 return f"{what}; kubectl drain refuses to delete such pods without {option}"
             case BlockReason.SEVERAL_BUDGETS:
-                budgets = join_names(blocked.budgets)
-                return (
-                    f"PodDisruptionBudgets {budgets} all cover it, which eviction does not support"
-                )
-            case BlockReason.NOT_COUNTED:
-                budget = blocked.budgets[0]
-                return f"PodDisruptionBudget {budget} cannot be counted, and allows no eviction"
+                budgets = f"PodDisruptionBudgets {join_names(blocked.budgets)}"
+                return f"{budgets} all cover it, which eviction does not support"
             case BlockReason.COMES_BACK:
                 return "it tolerates the cordon, and replaces an evicted pod on the same node"
             case BlockReason.TERMINATING:
                 return self._why_terminating(blocked.pod)
-            case BlockReason.BUDGET:
+            case BlockReason.BUDGET | BlockReason.NOT_COUNTED:
                 key = blocked.budgets[0]
                 status = self.world.snapshot.all(PodDisruptionBudget)[key].status
-                if not status.expected_pods:
+                if blocked.why is BlockReason.NOT_COUNTED or not status.expected_pods:
                     return f"PodDisruptionBudget {key} cannot be counted, and allows no eviction"
                 needs = f"needs {format_count(status.desired_healthy, 'Ready pod')}"
                 return f"PodDisruptionBudget {key} {needs} and has {status.current_healthy}"
@@ -329,17 +309,16 @@ class _Description:
 
         The budget that affected the most pods comes first.
         """
-        first = self.world.initial
-        refused: Counter[str] = Counter()
-        for live in {event.pod.uid or event.pod.key: event for event in self._refusals()}.values():
-            refused.update(live.facts["budgets"])
+        events = (event for event in self.world.events if event.code == "eviction-refused")
+        by_pod = {event.pod.uid or event.pod.key: event.facts["budgets"] for event in events}
+        refused = Counter[str](key for budgets in by_pod.values() for key in budgets)
         for node in self.simulated.drained:
             for blocked in node.blocked:
                 if blocked.why is BlockReason.SEVERAL_BUDGETS:
                     refused.update(blocked.budgets)
         for key, count in sorted(refused.items(), key=lambda item: (-item[1], item[0])):
             budget = self.world.snapshot.all(PodDisruptionBudget)[key]
-            pods = [first.store.pods[name] for name in first.budgets.pods.get(key, ())]
+            pods = self.world.initial.covered_pods(key)
             status = budget.status
             healthy = sum(live.ready and not live.terminating for live in pods)
             yield BudgetUse(
@@ -350,9 +329,6 @@ class _Description:
                 status.desired_healthy,
                 count,
             )
-
-    def _refusals(self) -> Iterable[SimulationEvent]:
-        return (event for event in self.world.events if event.code == "eviction-refused")
 
     # Timeline
 

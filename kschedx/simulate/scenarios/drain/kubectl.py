@@ -9,13 +9,13 @@ import enum
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from kschedx.api.pod import MIRROR
 from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, Selector
 from kschedx.cluster.clock import Seconds, grace_period
-from kschedx.cluster.ownership import Owner
 from kschedx.simulate import nodes
 from kschedx.simulate.events import CLIENT
 from kschedx.simulate.eviction import (
@@ -78,10 +78,12 @@ class BlockReason(enum.Enum):
     COMES_BACK = "comes-back"
 
 
-REFUSED_BY_KUBECTL: Final = frozenset(
-    {BlockReason.NO_CONTROLLER, BlockReason.LOCAL_DATA, BlockReason.DAEMON_SET}
-)
-"""Reasons for which kubectl refuses to drain a node, and so evicts none of its pods."""
+NEEDED_OPTION: Final = {
+    BlockReason.NO_CONTROLLER: "--force",
+    BlockReason.LOCAL_DATA: "--delete-emptydir-data",
+    BlockReason.DAEMON_SET: "--ignore-daemonsets",
+}
+"""The option that kubectl drain needs, by the reason for which it refuses the node without it."""
 _TAKE_TIME: Final = (BlockReason.BUDGET, BlockReason.TERMINATING)
 
 
@@ -122,7 +124,7 @@ class DrainedNode(Record):
         """
         if self.drained:
             return "drained"
-        if any(pod.why in REFUSED_BY_KUBECTL for pod in self.blocked):
+        if any(pod.why in NEEDED_OPTION for pod in self.blocked):
             return "refused"
         return "waits" if self.for_ever else "not-drained"
 
@@ -138,9 +140,9 @@ def is_skipped(world: World, live: LivePod, options: DrainOptions) -> bool:
 
 def _deletion_time(world: World, live: LivePod) -> Seconds | None:
     """Return the pod's deletionTimestamp, which is the end of its grace period; None if it has none."""
-    stated = world.initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
-    first = world.initial.store.pods.get(live.key)
-    if stated is None or (first is not None and first.uid == live.uid and first.terminating):
+    initial = world.initial
+    stated = initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
+    if stated is None or (initial.has(live) and initial.store.pods[live.key].terminating):
         return stated
     if not live.terminal:
         return stated + grace_period(live.pod)
@@ -154,12 +156,9 @@ def _is_overdue(world: World, live: LivePod, options: DrainOptions) -> bool:
     return due is not None and world.now >= due + options.skip_wait_seconds + 1
 
 
-def _daemon_set_of(live: LivePod) -> Owner | None:
-    """Return the DaemonSet that owns the pod, or None.
-
-    DaemonSet is the only kind of owner whose pods kubectl drain skips.
-    """
-    return live.owner if live.owner is not None and live.owner.kind == "DaemonSet" else None
+def _is_daemon(live: LivePod) -> bool:
+    """Whether a DaemonSet owns the pod. That is the only kind whose pods kubectl drain skips."""
+    return live.owner is not None and live.owner.kind == "DaemonSet"
 
 
 def _has_daemon_set(world: World, live: LivePod) -> bool:
@@ -167,16 +166,15 @@ def _has_daemon_set(world: World, live: LivePod) -> bool:
 
     If the DaemonSet is gone, kubectl drain --force evicts the pod like any other.
     """
-    owner = _daemon_set_of(live)
-    exists = owner in world.store.workloads or not world.snapshot.complete
-    return owner is not None and not live.terminal and exists
+    exists = live.owner in world.store.workloads or not world.snapshot.complete
+    return _is_daemon(live) and not live.terminal and exists
 
 
 def kubectl_refusal(world: World, live: LivePod, options: DrainOptions) -> BlockReason | None:
     """Return why kubectl refuses to drain the node because of this pod; None if it does not."""
     if live.terminal or is_skipped(world, live, options):
         return None
-    if _daemon_set_of(live) is not None:
+    if _is_daemon(live):
         orphan = not _has_daemon_set(world, live)
         return None if orphan and options.force else BlockReason.DAEMON_SET
     has_data = any(volume.empty_dir is not None for volume in live.pod.spec.volumes)
@@ -199,6 +197,18 @@ class _PodEviction:
     failed: BlockReason | None = None
     skipped_at: Seconds | None = None
     """The time at which kubectl stops waiting for the pod, if it is not gone by then."""
+
+    @property
+    def reason(self) -> BlockReason:
+        """The reason why the pod is still there."""
+        if self.evicted_at is not None:
+            return BlockReason.TERMINATING
+        answer = self.refused and self.refused.answer
+        return (
+            BlockReason.NOT_COUNTED
+            if answer is EvictionResponse.NOT_COUNTED
+            else BlockReason.BUDGET
+        )
 
 
 class _NodeDrain:
@@ -236,12 +246,7 @@ class _NodeDrain:
         if leaving.failed is not None:
             return
         if self._deadline is not None and now > self._deadline:
-            why = leaving.refused.answer if leaving.refused is not None else None
-            leaving.failed = (
-                BlockReason.NOT_COUNTED
-                if why is EvictionResponse.NOT_COUNTED
-                else BlockReason.BUDGET
-            )
+            leaving.failed = leaving.reason
             return
         live = world.store.pods.get(leaving.live.key)
         if live is None or live.uid != leaving.live.uid:
@@ -254,21 +259,20 @@ class _NodeDrain:
             leaving.evicted_at = now
             return
         eviction = self._api.evict(live, grace)
+        retry = partial(self._evict, leaving)
         match eviction.answer:
             case EvictionResponse.EVICTED:
                 leaving.evicted_at, leaving.refused = now, None
             case EvictionResponse.SEVERAL_BUDGETS:
                 leaving.refused, leaving.failed = eviction, BlockReason.SEVERAL_BUDGETS
             case EvictionResponse.CONFLICT:
-                world.event_queue.add(now + CONFLICT_SECONDS, CLIENT, lambda: self._evict(leaving))
+                world.event_queue.add(now + CONFLICT_SECONDS, CLIENT, retry)
             case _:
                 if leaving.refused is None:
                     world.record("eviction-refused", live, budgets=eviction.budgets)
                 leaving.refused, leaving.refused_at = eviction, now
                 late = NOT_COUNTED_SECONDS if eviction.answer is EvictionResponse.NOT_COUNTED else 0
-                world.event_queue.add(
-                    now + late + RETRY_SECONDS, CLIENT, lambda: self._evict(leaving)
-                )
+                world.event_queue.add(now + late + RETRY_SECONDS, CLIENT, retry)
 
     def _poll(self, leaving: _PodEviction) -> None:
         """Check whether an evicted pod is gone, and record when kubectl notices that.
@@ -329,7 +333,7 @@ class _NodeDrain:
             self._world.now = max(self._world.now, self._deadline)
         for leaving in self._leaving.values():
             if not self._is_finished(leaving):
-                leaving.failed = _block_reason(leaving)
+                leaving.failed = leaving.reason
 
     def result(self) -> DrainedNode:
         failed = [
@@ -362,15 +366,6 @@ class _NodeDrain:
             for live in (world.store.pods.values() if options.until_empty else ())
             if live.node == self.node and live.active and not is_skipped(world, live, options)
         )
-
-
-def _block_reason(leaving: _PodEviction) -> BlockReason:
-    if leaving.evicted_at is not None:
-        return BlockReason.TERMINATING
-    not_counted = (
-        leaving.refused is not None and leaving.refused.answer is EvictionResponse.NOT_COUNTED
-    )
-    return BlockReason.NOT_COUNTED if not_counted else BlockReason.BUDGET
 
 
 class Kubectl:

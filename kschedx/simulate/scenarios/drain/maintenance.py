@@ -11,7 +11,7 @@ from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import amount, exact
 from kschedx.api.record import Record, field
-from kschedx.api.words import OnProgress
+from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.budgets import never_allows
 from kschedx.cluster.clock import Seconds, Timing
@@ -20,6 +20,7 @@ from kschedx.cluster.ownership import Owner
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
+from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload import has_failure_on_record
 from kschedx.simulate import nodes
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
@@ -110,8 +111,12 @@ class Maintenance(Record):
     In a drain without an upgrade, the nodes are cordoned before the changes are applied.
     """
 
+    @property
+    def cluster(self) -> ClusterView:
+        return self.control_plane.initial_state(self.snapshot).cluster
+
     def simulate(
-        self, choices: Choices | None = None, on_progress: OnProgress = lambda *_: None
+        self, choices: Choices | None = None, on_progress: OnProgress = no_progress
     ) -> SimulatedMaintenance:
         """Simulate the drain or upgrade in the order of events that `choices` selects.
 
@@ -216,9 +221,9 @@ class SimulatedMaintenance(Record):
 
     def refusals(self, budget: str) -> dict[Owner, CreationRefusal]:
         """Return the workloads under a budget whose new pods are refused, with the reasons."""
-        world, first = self.world, self.world.initial
-        keys = first.budgets.pods.get(budget, ()) if world.blocked.reasons else ()
-        owners = filter(None, {world.store.workload_of(first.store.pods[key]) for key in keys})
+        world = self.world
+        pods = world.initial.covered_pods(budget) if world.blocked.reasons else ()
+        owners = filter(None, set(map(world.store.workload_of, pods)))
         return {own: why for own in sorted(owners) if (why := world.refusal_of(own))}
 
     def refusals_of(self, losing: Iterable[WorkloadReadiness]) -> dict[Owner, CreationRefusal]:
@@ -264,9 +269,8 @@ class _Run:
         if self._plan.after_taint_evictions:
             self.simulation.evict_by_taints()
         if self._plan.first:
-            for name in self._plan.nodes if self._plan.replacement is None else ():
-                self._record_step("cordoned", name)
-                nodes.cordon(self.world, name)
+            if self._plan.replacement is None:
+                self._cordon_all()
             self.simulation.apply_workloads(self._plan.first)
             self.simulation.run()
             self.simulation.wait()
@@ -284,25 +288,28 @@ class _Run:
         at = self.world.now if at is None else at
         self.steps.append(NodeStep(at, action, node, len(self.world.events)))
 
+    def _cordon_all(self) -> None:
+        for name in self._plan.nodes:
+            self._record_step("cordoned", name)
+            nodes.cordon(self.world, name)
+
     def _replace_all(self, replacement: Replacement) -> None:
         if replacement.cordon_first:
-            for name in self._plan.nodes:
-                self._record_step("cordoned", name)
-                nodes.cordon(self.world, name)
+            self._cordon_all()
         if replacement.surge:
-            self._wait_for_machines()
+            self._advance_clock(NODE_DOWNTIME_SECONDS)
             for _ in range(replacement.surge):
                 self._add_new_node()
-            self._pause()
+            self._advance_clock(1)
         for begin in range(0, len(self._plan.nodes), replacement.at_once):
             batch = self._plan.nodes[begin : begin + replacement.at_once]
             drained = self._drain([(name,) for name in batch])
-            self._wait_for_machines()
+            self._advance_clock(NODE_DOWNTIME_SECONDS)
             if not drained and not replacement.by_force:
                 return
             for name in batch:
                 self._bring_back(name, replacement)
-            self._pause()
+            self._advance_clock(1)
             self._on_progress("nodes", begin + len(batch), len(self._plan.nodes))
         if replacement.comes_back is not NodeReturn.NEW_NAME and self._new_node_count:
             self._remove_surge_nodes()
@@ -331,7 +338,7 @@ class _Run:
         for name in names:
             self._record_step("removed", name)
             nodes.remove(self.world, name)
-        self._wait_for_machines()
+        self._advance_clock(NODE_DOWNTIME_SECONDS)
 
     @cached_property
     def _template_nodes(self) -> tuple[str, ...]:
@@ -387,12 +394,6 @@ class _Run:
             self._record_step(result.ending, result.node, result.ended)
         self.drained += results
         return all(result.drained for result in results)
-
-    def _wait_for_machines(self) -> None:
-        self._advance_clock(NODE_DOWNTIME_SECONDS)
-
-    def _pause(self) -> None:
-        self._advance_clock(1)
 
     def _advance_clock(self, seconds: int) -> None:
         """Run the simulation for this many seconds.

@@ -212,8 +212,8 @@ def _never_evicted(stuck: SimulatedMaintenance) -> Iterator[tuple[str, Unevicted
     """Yield the budgets that never allow an eviction, each with a pod that the drain must evict."""
     world, plan = stuck.world, stuck.maintenance
     nodes = set(plan.nodes)
-    for key, names in sorted(world.initial.budgets.pods.items()):
-        pods = (world.initial.store.pods[name] for name in names)
+    for key in sorted(world.initial.budgets.pods):
+        pods = world.initial.covered_pods(key)
         leave = (each for each in pods if each.node in nodes and each.ready)
         live = next((each for each in leave if not is_skipped(world, each, plan.options)), None)
         budget = world.snapshot.all(PodDisruptionBudget)[key]

@@ -18,8 +18,7 @@ from kschedx.explain.rejections.funnel import NodeGroup
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios import story
 from kschedx.simulate.scenarios.drain.budget_story import budget_story, several_budgets_story
-from kschedx.simulate.scenarios.drain.description import NEEDED_OPTION
-from kschedx.simulate.scenarios.drain.kubectl import BlockReason
+from kschedx.simulate.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
 from kschedx.simulate.scenarios.drain.local_data import zonal_pods
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
@@ -55,6 +54,7 @@ class DrainTeller:
         self._plan = simulated.maintenance
         self._what = "drain" if self._plan.replacement is None else "upgrade"
         self._blocked = simulated.blocked
+        self._operators = simulated.operators
 
     def story(self, outcome: DrainOutcome, blocking: Iterable[str] = ()) -> Story:
         """Return the drain's summary: its cause, a few sentences and warnings.
@@ -62,7 +62,7 @@ class DrainTeller:
         The drain is simulated several times with different timing. `outcome` is the verdict over
         all those runs, not only this one. `blocking` names all budgets that stop the drain.
         """
-        if outcome is DrainOutcome.NOT_CHECKED or not self._simulated.world.settled:
+        if outcome is DrainOutcome.NOT_CHECKED or not self._world.settled:
             told = self._not_checked()
         elif outcome is DrainOutcome.COMPLETES:
             told = self._completes()
@@ -107,9 +107,7 @@ class DrainTeller:
             yield f"Meanwhile, {few_names(down)} {agree(len(down), 'is', 'are')} down."
         if fewer := [each for each in dips if each.lowest]:
             first, names = fewer[0], few_names([each.workload for each in fewer])
-            how = (
-                f"drops from {first.before} to {first.lowest}" if len(fewer) == 1 else "have fewer"
-            )
+            how = agree(len(fewer), f"drops from {first.before} to {first.lowest}", "have fewer")
             yield f"For a while, {names} {how} Ready pods."
         yield from story.preemption_warnings(self._world.events, self._world)
         yield from self._lost_data()
@@ -121,7 +119,7 @@ class DrainTeller:
 
     def _not_checked(self) -> Story:
         snapshot, run = self._world.snapshot, self._run
-        if not self._simulated.world.settled:
+        if not self._world.settled:
             return story.UNSETTLED
         if self._simulated.stopped_at:
             unknown = "The outcome depends on whether those pods become Ready."
@@ -157,7 +155,7 @@ class DrainTeller:
         budgets = [each.budget for each in run.budgets]
         delay = f"No disruption budget stops the {self._what}."
         if budgets:
-            delay = f"{_budgets(budgets)} only {agree(len(budgets), 'delays', 'delay')} the {self._what}."
+            delay = f"{story.name_budgets(budgets)} only {agree(len(budgets), 'delays', 'delay')} the {self._what}."
         spared = self._spared()
         upgrade = self._plan.replacement is not None  # its nodes are back by the end
         if losing := [each for each in run.losing if upgrade or each.workload not in spared]:
@@ -176,11 +174,9 @@ class DrainTeller:
         evicted = f"It evicts {format_count(moved, 'pod')}"
         if run.unknown:
             names = few_names([each.workload for each in run.unknown])
-            cause = f"the new pods of {run.unknown[0].workload} are not checked"
-            if len(run.unknown) > 1:
-                cause = f"the new pods of {len(run.unknown)} workloads are not checked"
+            whose = agree(len(run.unknown), names, f"{len(run.unknown)} workloads")
             return Story(
-                cause,
+                f"the new pods of {whose} are not checked",
                 (
                     f"{evicted}.",
                     f"The controller of {names} is not simulated or not in the snapshot, so its new pods may or may not fit.",
@@ -194,11 +190,10 @@ class DrainTeller:
         """Return the storage cluster of each workload that its own budgets allow to be down."""
         if self._plan.options.disable_eviction:
             return {}
-        world, operators = self._world, self._simulated.operators
         return {
             str(event.workload): str(managed)
-            for event in world.events
-            if event.code == "deleted" and (managed := operators.sparing(event.pod))
+            for event in self._world.events
+            if event.code == "deleted" and (managed := self._operators.sparing(event.pod))
         }
 
     def _side_effects(self) -> Iterator[str]:
@@ -220,15 +215,12 @@ class DrainTeller:
 
     def _by_force(self) -> Story:
         left = [each.node for each in self._run.nodes if not each.drained]
-        nodes = left[0] if len(left) == 1 else f"{len(left)} nodes"
+        nodes = agree(len(left), left[0], f"{len(left)} nodes")
         stuck = (self._until_force or self)._stuck()
-        timeout, may_lift = (
-            format_duration(self._plan.options.timeout_seconds),
-            self._simulated.operators.may_lift,
-        )
+        timeout = format_duration(self._plan.options.timeout_seconds)
         unsure = all(
             (node.out_of_time and self._plan.timing.stop_seconds is None)
-            or any(may_lift(key, each.pod) for key in each.budgets)
+            or any(self._operators.may_lift(key, each.pod) for key in each.budgets)
             for node in self._simulated.drained
             for each in node.blocked
         )
@@ -282,7 +274,7 @@ class DrainTeller:
         kinds = few_names([_REFUSALS[why][0] for why in by_reason])
         objections = {why: _REFUSALS[why][1] for why in by_reason}
         with_volumes = by_reason.get(BlockReason.LOCAL_DATA, ())
-        if not any(map(self._simulated.operators.has_local_data, with_volumes)):
+        if not any(map(self._operators.has_local_data, with_volumes)):
             objections[BlockReason.LOCAL_DATA] = "it would delete the disposable scratch space of"
         return Story(
             f"the command refuses to evict {kinds if len(by_reason) < len(_REFUSALS) else 'three kinds of pods'}",
@@ -400,7 +392,8 @@ class DrainTeller:
     def _warnings(self, outcome: DrainOutcome) -> Iterator[str]:
         world, run = self._world, self._run
         if outcome.finding or outcome is DrainOutcome.NOT_CHECKED:
-            yield from self._other_losses()
+            blocking = {str(world.store.workload_of(each.pod)) for each in self._blocked}
+            yield from self._why_lost([w for w in run.losing if w.workload not in blocking])
         yield from story.preemption_warnings(world.events, world)
         yield from self._lost_data()
         if world.server.minor < 34 and any(each.kind == KRUISE_DAEMON_SET for each in run.unknown):
@@ -434,30 +427,22 @@ class DrainTeller:
         if ailing := sorted(set(map(str, self._simulated.ailing_workloads)) - losing):
             yield f"This assumes that the new pods of {few_names(ailing)} start, although others are refused, Pending or not Ready now."
 
-    def _other_losses(self) -> Iterator[str]:
-        """Yield sentences that explain why workloads end with fewer Ready pods.
-
-        Workloads whose pods block the drain are left out.
-        """
-        blocking = {str(self._world.store.workload_of(each.pod)) for each in self._blocked}
-        yield from self._why_lost([w for w in self._run.losing if w.workload not in blocking])
-
     def _custom_owners(self) -> list[str]:
         """Return the custom resources, such as an operator's database, whose pods block the drain.
 
         Only pods that a PodDisruptionBudget protects from eviction count.
         """
         pods = (each.pod for each in self._blocked if each.budgets)
-        unknown = (live for live in pods if self._simulated.operators.managed_of(live) is None)
+        unknown = (live for live in pods if self._operators.managed_of(live) is None)
         owners = map(self._world.store.workload_of, unknown)
         return sorted({str(o) for o in owners if o is not None and o.kind not in WORKLOADS_BY_NAME})
 
     def _may_lift(self) -> str:
         """Return a sentence on who may still lift the budget that the story is about; may be empty."""
-        first = self._blocked[0] if self._blocked else None
-        if first is None:
+        if not self._blocked:
             return ""
-        sentences = (self._simulated.operators.may_lift(key, first.pod) for key in first.budgets)
+        first = self._blocked[0]
+        sentences = (self._operators.may_lift(key, first.pod) for key in first.budgets)
         return next(filter(None, sentences), "")
 
     def _operator_sentences(self) -> Iterator[str]:
@@ -472,9 +457,7 @@ class DrainTeller:
         if acts[1:]:
             yield f"The timeline in --details has {format_count(len(acts) - 1, 'more such step')}."
         deleted = {event.workload: event.pod for event in world.events if event.code == "deleted"}
-        assumed = [
-            str(o) for o, live in deleted.items() if self._simulated.operators.is_unknown(live)
-        ]
+        assumed = [str(o) for o, live in deleted.items() if self._operators.is_unknown(live)]
         if assumed:
             yield f"This assumes that the operator of {few_names(sorted(assumed))} recreates pods with the same names and claims."
 
@@ -485,12 +468,12 @@ class DrainTeller:
             if event.code == "deleted"
             and event.node
             and not event.pod.terminal
-            and self._simulated.operators.has_local_data(event.pod)
+            and self._operators.has_local_data(event.pod)
         ]
         if pods:
             yield f"The emptyDir data of {self._pods(pods)} is lost."
         if claims := self._run.lost_claims:
-            whose = f"claim{agree(len(claims), '', 's')} {few_names(claims)}"
+            whose = f"{agree(len(claims), 'claim', 'claims')} {few_names(claims)}"
             nodes = agree(
                 len(claims), "an old node, and is lost with it", "old nodes, and is lost with them"
             )
@@ -546,10 +529,6 @@ class DrainTeller:
             if event.code == "bound" and event.node in cordoned:
                 pods += [] if is_one_per_node(event.pod.pod) else [event.pod]
         return pods
-
-
-def _budgets(keys: Sequence[str]) -> str:
-    return f"PodDisruptionBudget{agree(len(keys), '', 's')} {few_names(keys)}"
 
 
 def _loss(losing: Sequence[WorkloadReadiness]) -> str:

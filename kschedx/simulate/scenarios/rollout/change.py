@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from kschedx.api.errors import UsageError
-from kschedx.api.pod import Container, PodTemplate
+from kschedx.api.pod import Container, Pod, PodTemplate
 from kschedx.api.quantity import canonical
 from kschedx.api.record import replace
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, Rollable, Scalable
@@ -79,15 +79,9 @@ def _with_container(
             hint=f"{how}containers: {', '.join(names)}",
         )
 
-    def changed(containers: tuple[Container, ...]) -> tuple[Container, ...]:
-        return tuple(change(c) if c.name == name else c for c in containers)
-
     def apply_change(template: PodTemplate) -> PodTemplate:
-        spec = template.spec
-        spec = replace(
-            spec, containers=changed(spec.containers), init_containers=changed(spec.init_containers)
-        )
-        return replace(template, spec=spec)
+        pod = Pod(spec=template.spec).with_containers(lambda c: change(c) if c.name == name else c)
+        return replace(template, spec=pod.spec)
 
     return item.with_each_template(apply_change)
 
@@ -175,15 +169,11 @@ def _container_differences(old: Container, new: Container, *, alone: bool) -> It
 
 
 def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
-    if new.metadata.annotations.get(RESTART_ANNOTATION) and not old.metadata.annotations.get(
-        RESTART_ANNOTATION
-    ):
-        yield RESTARTED
-        return
-    hidden = new.metadata.annotations.get(CHANGED_FIELDS)
-    if hidden:
-        yield f"{hidden} changed"
-        return
+    was, now = old.metadata.annotations, new.metadata.annotations
     plain = replace(new.spec, containers=old.spec.containers)
-    if plain != old.spec or new.metadata != old.metadata:
+    if now.get(RESTART_ANNOTATION) and not was.get(RESTART_ANNOTATION):
+        yield RESTARTED
+    elif hidden := now.get(CHANGED_FIELDS):
+        yield f"{hidden} changed"
+    elif plain != old.spec or new.metadata != old.metadata:
         yield "template changed"

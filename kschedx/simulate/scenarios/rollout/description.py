@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.quantity import CPU, MEMORY, show
@@ -24,7 +24,7 @@ from kschedx.simulate.scenarios.rollout.report import (
     Wait,
 )
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
-from kschedx.simulate.scenarios.story import broken_budgets
+from kschedx.simulate.scenarios.story import broken_budgets, victims_of
 from kschedx.simulate.scheduling import format_rejection, why_pending
 
 _SENTENCES: Final = {
@@ -117,12 +117,8 @@ class _Description:
     def run(self) -> RolloutRun:
         rollout, outcome = self.rollout, outcome_of(self.rollout)
         stuck = outcome.stops and not rollout.complete
-        own_event_times = [event.at for event in self.events if self._is_own(event)]
-        seconds = (
-            own_event_times
-            if outcome is RolloutOutcome.COMPLETES
-            else [event.at for event in self.events]
-        )
+        completes = outcome is RolloutOutcome.COMPLETES
+        timed = filter(self._is_own, self.events) if completes else self.events
         notes = [self._deadline_note()]
         if stuck:
             notes.append(why_no_node(self.world, rollout.not_ready))
@@ -131,7 +127,7 @@ class _Description:
             wanted=rollout.wanted,
             updated=rollout.updated,
             old=len(rollout.old),
-            seconds=max(seconds, default=0),
+            seconds=max((event.at for event in timed), default=0),
             stuck=tuple(live.key for live in rollout.not_ready),
             reason=self._reason() if stuck else rollout.held_by,
             thieves=self.thieves,
@@ -331,9 +327,8 @@ class _Description:
             case "deleted":
                 return f"{name} deleted" + (f" on {node}" if node else ""), str(facts["why"])
             case "stopped":
-                retries = (
-                    f"; the scheduler retries {format_count(woken, 'waiting pod')}" if woken else ""
-                )
+                pods = format_count(woken, "waiting pod")
+                retries = f"; the scheduler retries {pods}" if woken else ""
                 requests = format_requests(event.pod.view.requests)
                 return f"{name} stopped on {node}{retries}", f"frees {requests}"
             case "bound" if self._is_own(event):
@@ -361,8 +356,3 @@ class _Description:
         if waiting and pod.created < 0 and not self.world.initial.calendar.known:
             waiting += " or more"
         return f"needs {format_requests(pod.view.requests)}, priority {pod.view.priority}{waiting}"
-
-
-def victims_of(events: Iterable[SimulationEvent]) -> tuple[str, ...]:
-    """Return the keys of the pods that these events preempt, in the order of eviction."""
-    return tuple(dict.fromkeys(key for e in events for key in e.facts.get("victims", ())))

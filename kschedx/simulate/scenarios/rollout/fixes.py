@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from itertools import combinations
 from typing import Final
@@ -45,7 +45,6 @@ from kschedx.fixes.new_nodes import models, node_like
 from kschedx.fixes.prices import Dip
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.controllers.kinds import controller_of
-from kschedx.simulate.scenarios.rollout.description import victims_of
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.report import (
     FailedEdits,
@@ -53,9 +52,12 @@ from kschedx.simulate.scenarios.rollout.report import (
     RolloutOutcome,
     RolloutRun,
 )
-from kschedx.simulate.scenarios.rollout.stuck_pod import fixes_of_pending_pod, steps_for_stuck_pod
-from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.simulate.scenarios.story import budget_warning
+from kschedx.simulate.scenarios.rollout.stuck_rollout import (
+    StuckRollout,
+    fixes_of_pending_pod,
+    steps_for_stuck_pod,
+)
+from kschedx.simulate.scenarios.story import budget_warning, victims_of
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import key_of
 
@@ -160,7 +162,7 @@ class RolloutFixProblem(FixProblem[Trial]):
             failure = Fix(edits)
             self.failed[failure.codes] = FailedEdits(failure.codes, failure.message, _reason(run))
             return self._hold_more_pods(trial, run) or self._lower_further(trial)
-        if fewer := next(filter(self._is_as_good(run), _one_step_less(edits)), None):
+        if fewer := next((e for e in _one_step_less(edits) if self._is_as_good(run, e)), None):
             return Trial(fewer)
         complete = run.outcome is RolloutOutcome.COMPLETES
         result = "the rollout completes" if complete else f"the rollout is held: {run.reason}"
@@ -204,18 +206,14 @@ class RolloutFixProblem(FixProblem[Trial]):
             ),
         )
 
-    def _is_as_good(self, run: RolloutRun) -> Callable[[Edits], bool]:
-        """Return a test of whether other edits get the rollout as far, at no higher price."""
-
-        def is_as_good(edits: Edits) -> bool:
-            other = self.simulate(edits).run
-            return (
-                other.outcome is run.outcome
-                and len(other.evicted) <= len(run.evicted)
-                and len(other.displaced) <= len(run.displaced)
-            )
-
-        return is_as_good
+    def _is_as_good(self, run: RolloutRun, edits: Edits) -> bool:
+        """Return whether other edits get the rollout as far as `run`, at no higher price."""
+        other = self.simulate(edits).run
+        return (
+            other.outcome is run.outcome
+            and len(other.evicted) <= len(run.evicted)
+            and len(other.displaced) <= len(run.displaced)
+        )
 
     def _dips(self, run: RolloutRun) -> tuple[Dip, ...]:
         """Return how far the number of Ready pods drops in `run`, a rollout with a fix applied.
@@ -453,10 +451,8 @@ class RolloutFixProblem(FixProblem[Trial]):
                 by_node.setdefault(views[edit.pods[0]].pod.spec.node_name, []).append(edit)
         for count in range(2, _MAX_PODS_SCALED_DOWN + 1):
             for beside in by_node.values():
-                largest = sorted(beside, key=lambda edit: size([edit]))[
-                    -2 * _MAX_PODS_SCALED_DOWN :
-                ]
-                sets += combinations(largest, count)
+                by_size = sorted(beside, key=lambda edit: size([edit]))
+                sets += combinations(by_size[-2 * _MAX_PODS_SCALED_DOWN :], count)
         for edits in sorted(filter(frees_enough, sets), key=size)[:_MAX_SCALE_DOWN_REPLAYS]:
             yield edits
             if edits in self.runs:

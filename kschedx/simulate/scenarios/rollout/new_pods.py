@@ -63,20 +63,12 @@ def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
         # One more pod would have a claim of its own, about which nothing is known.
         has_claim = any(volume.persistent_volume_claim for volume in live.pod.spec.volumes)
         if owner.kind not in ONE_PER_NODE and not has_claim:
-            workload = _workload_of(owner, state)
+            item = state.store.workloads.get(owner)
+            workload = (owner_of(item.metadata) if item is not None else None) or owner
             pod = _make_extra_pod(live, workload, state)
             if not _may_get_node(pod, control_plane, state.cluster):
                 extra.setdefault(workload, pod)
     return dict(sorted(extra.items(), key=lambda item: (-item[1].priority, str(item[0]))))
-
-
-def _workload_of(owner: Owner, state: InitialState) -> Owner:
-    """Return the workload that controls `owner`, such as the Deployment of a ReplicaSet.
-
-    Returns `owner` itself if nothing controls it.
-    """
-    item = state.store.workloads.get(owner)
-    return (owner_of(item.metadata) if item is not None else None) or owner
 
 
 def _make_extra_pod(live: LivePod, workload: Owner, state: InitialState) -> PodView:
@@ -128,11 +120,8 @@ def search_blocking_pod(
         if not run.succeeds and run.world.settled and not run.world.not_checked:
             needs = format_requests(pod.requests)
             new = NewPod(pod.key, str(workload), stopping, pod.priority, needs)
-            return (
-                ArrivalSearch(len(extra), runs, complete=False, bound=MAX_SIMULATED_CASES),
-                new,
-                run,
-            )
+            result = ArrivalSearch(len(extra), runs, complete=False, bound=MAX_SIMULATED_CASES)
+            return result, new, run
     result = ArrivalSearch(len(extra), runs, complete=complete, bound=MAX_SIMULATED_CASES)
     return result, None, simulated
 

@@ -95,7 +95,7 @@ class Rollout(Record):
             self.control_plane, self.snapshot, self.timing, policy=self.policy, choices=choices
         )
         if self.never_ready:
-            world.never_ready = self._make_never_ready_test(world)
+            world.never_ready = partial(self._has_first_template, world)
         world.arrivals, world.keeps_waiting = dict(self.arrivals), self.keeps_waiting
         world.recovery = self.recovery
         world.watched.update(map(Owner.of, self.first_changes))
@@ -127,19 +127,11 @@ class Rollout(Record):
             controller.abort()
             simulation.run()
 
-    def _make_never_ready_test(self, world: World) -> Callable[[LivePod], bool]:
-        """Return a function that tells whether a pod is assumed never to become Ready.
-
-        This is true for pods of the first version in `steps`.
-        """
+    def _has_first_template(self, world: World, live: LivePod) -> bool:
+        if live.owner is None or world.store.workload_of(live) != self.owner:
+            return False
         template = without_hash(self.steps[0].template)
-
-        def never_ready(live: LivePod) -> bool:
-            if live.owner is None or world.store.workload_of(live) != self.owner:
-                return False
-            return controller_of(world, self.owner).has_template(live, template)
-
-        return never_ready
+        return controller_of(world, self.owner).has_template(live, template)
 
 
 class SimulatedRollout(Record, dict=True):
@@ -176,12 +168,10 @@ class SimulatedRollout(Record, dict=True):
         # Only a pod with a name or a node of its own is waited for once it has been replaced.
         nodes = {live.node for live in active} if self.item.one_per_node else ()
         is_awaited = self.item.has_ordinals or any(p.terminating and p.node in nodes for p in pods)
-        is_replaced = not is_awaited and (
-            len(active)
-            == self.wanted
-            == sum(map(self._available, self.controller.updated_pods(active)))
-        )
-        return tuple(active if is_replaced else pods)
+        if is_awaited or len(active) != self.wanted:
+            return tuple(pods)
+        updated = sum(map(self._available, self.controller.updated_pods(active)))
+        return tuple(active if updated == self.wanted else pods)
 
     @cached_property
     def new(self) -> tuple[LivePod, ...]:

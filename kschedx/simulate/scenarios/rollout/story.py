@@ -95,10 +95,8 @@ class RolloutTeller:
             f"The rollout {result} in the simulation, but the real scheduler may decide otherwise."
         )
         if not story.fits_headline(cause):
-            cause, sentence = (
-                "a part of the scheduler is not replayed",
-                f"The simulation leaves out {names}.",
-            )
+            cause = "a part of the scheduler is not replayed"
+            sentence = f"The simulation leaves out {names}."
         return Story(cause, (sentence,), tuple(self._warnings(RolloutOutcome.NOT_CHECKED)))
 
     # Names
@@ -202,7 +200,7 @@ class RolloutTeller:
         """Return the summary of a rollout that completes only if pods recover which are not Ready."""
         pods, initial = self._rollout.doubted_pods, self._world.initial
         first = min(pods, key=lambda live: live.key in initial.unready.young)
-        who = f"{len(pods)} of its pods are" if pods[1:] else f"pod {first.pod.name} is"
+        who = agree(len(pods), f"pod {first.pod.name} is", f"{len(pods)} of its pods are")
         if first.key in initial.unready.young:
             why = f"Pod {first.pod.name} has just started, and no pod of its revision is Ready."
             return Story(f"{who} not Ready yet", (why, "If that lasts, the rollout waits forever."))
@@ -221,7 +219,7 @@ class RolloutTeller:
         if live is None:
             return Story("a pod is missing", ("Its controller does not create the next pod.",))
         if not live.node:
-            return self._taken(live, self._thief) if self._thief else self._pending(live)
+            return self._taken(live, self._holders[0]) if self._holders else self._pending(live)
         name = self._own(live)
         if live.terminating:
             return Story(
@@ -229,15 +227,10 @@ class RolloutTeller:
                 (f"It {story.why_not_removed(self._world, live)}.", self._wait()),
             )
         if obstacle := self._world.cannot_start.get(live.uid):
-            why = f"{self._subject(live)} cannot start: {obstacle[1]}."
-            cause = obstacle[1] if story.fits_headline(obstacle[1]) else f"{name} cannot start"
-            return Story(
-                cause,
-                (
-                    f"{self._subject(live)} cannot start." if cause == obstacle[1] else why,
-                    self._wait(),
-                ),
-            )
+            fails, why = f"{self._subject(live)} cannot start", obstacle[1]
+            if story.fits_headline(why):
+                return Story(why, (f"{fails}.", self._wait()))
+            return Story(f"{name} cannot start", (f"{fails}: {why}.", self._wait()))
         for volume in self._rollout.blocking_volumes(live):
             own = {each.key for each in self._rollout.old}.issuperset(volume.pods) and volume.pods
             user = "the old pod" if own else few_names([self._other(key) for key in volume.pods])
@@ -302,10 +295,6 @@ class RolloutTeller:
         names = next((wait.held_by for wait in self._run.waits if wait.waits_for == "room"), ())
         return list({t.pod: t for t in self._run.thieves if self._name(t.pod) in names}.values())
 
-    @property
-    def _thief(self) -> Thief | None:
-        return self._holders[0] if self._holders else None
-
     def _taken(self, live: LivePod, thief: Thief) -> Story:
         """Return the summary of a rollout whose pod `live` stays Pending.
 
@@ -368,7 +357,7 @@ class RolloutTeller:
         elif (
             undo.needs_deletion
             and live is not None
-            and self._thief is None
+            and not self._holders
             and self._rollout.item.has_ordinals
         ):
             yield f"{rollback} alone would not help: {live.pod.name} is not replaced until you delete it."

@@ -17,12 +17,14 @@ from kschedx.fixes.owners import Operated, deliverer, operator_of, operator_of_p
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.operators.domains import DomainReaction
-from kschedx.simulate.scenarios.drain.operators.freeze import FreezeReaction
-from kschedx.simulate.scenarios.drain.operators.health import HealthReaction
-from kschedx.simulate.scenarios.drain.operators.reaction import Obstacle, Reaction, lifted
-from kschedx.simulate.scenarios.drain.operators.switchover import (
+from kschedx.simulate.scenarios.drain.operators.reaction import (
+    DomainReaction,
+    FreezeReaction,
+    HealthReaction,
+    Obstacle,
+    Reaction,
     SwitchoverReaction,
+    lifted,
     selects_primary,
 )
 from kschedx.simulate.simulation import Simulation
@@ -148,7 +150,7 @@ class Operators:
         """
         budget, initial = self._budget(key), self._world.initial
         owner = operator_of(budget)
-        pods = [initial.store.pods[name] for name in initial.budgets.pods.get(key, ())[:1]]
+        pods = initial.covered_pods(key)[:1]
         top = operator_of_pod(pods[0].pod, initial.snapshot) if pods and owner is None else None
         if top and top.name == budget.name and deliverer(budget, initial.snapshot) is None:
             # No controller is assumed for pods that never restart, such as Longhorn's.

@@ -1,0 +1,449 @@
+"""The remedies for a pod that blocks a drain, and the candidate fix that grows by one at a time."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Final
+
+from kschedx.api.meta import Object
+from kschedx.api.node import NO_SCHEDULE, Node
+from kschedx.api.pod import Pod, PodStatus
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.record import Record, replace
+from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
+from kschedx.api.workloads.workload import Rollable, Scalable, as_rollable
+from kschedx.cluster.budgets import never_allows
+from kschedx.cluster.new_nodes import lasting_taints
+from kschedx.cluster.ownership import Owner, is_custom_workload
+from kschedx.cluster.references import ObjectIdentity
+from kschedx.ecosystem.taints import NOT_READY
+from kschedx.fixes.edits.drains import (
+    AddDrainOptions,
+    AddInstance,
+    AddReplicaForDrain,
+    AllowOneEviction,
+    BudgetEdit,
+    CountBudgetInPods,
+    DeleteBudget,
+    EvictUnhealthyPods,
+    NarrowBudget,
+    OneNodeAtATime,
+    OrderNodes,
+    RespectCordon,
+    RestartElsewhere,
+    SetOperatorField,
+)
+from kschedx.fixes.edits.edit import Edit, PodEdit, Step
+from kschedx.fixes.edits.placement import HonorTaints, is_hard
+from kschedx.fixes.new_nodes import node_like
+from kschedx.fixes.owners import operator_of_pod
+from kschedx.fixes.search import Trial
+from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
+from kschedx.simulate.controllers.persistent_volumes import bind_immediate_claims
+from kschedx.simulate.scenarios.drain.kubectl import (
+    NEEDED_OPTION,
+    BlockReason,
+    DrainOptions,
+    UnevictedPod,
+)
+from kschedx.simulate.scenarios.drain.maintenance import (
+    Maintenance,
+    Replacement,
+    SimulatedMaintenance,
+)
+from kschedx.simulate.scenarios.drain.operators.operators import Managed
+from kschedx.simulate.scenarios.drain.risks import is_hopeless, without_budgets
+from kschedx.simulate.scenarios.rollout.change import with_replicas, with_restart_annotation
+from kschedx.simulate.world import World
+from kschedx.snapshot.snapshot import key_of
+
+_SKIP_WAIT_SECONDS: Final = 60
+
+
+class DrainTrial(Trial, kw_only=True):
+    """A candidate fix for a blocked drain."""
+
+    plan: Maintenance
+    preferred: Remedy
+    """The remedy, such as adding a node, that is tried first whenever a pod blocks the drain."""
+    used_preferred: bool = False
+    """Whether the remedy `preferred`, such as adding a node, is already part of this candidate fix."""
+    steps: tuple[Step, ...] = ()
+    only: frozenset[object] | None = None
+    """The identities of the edits that may be used; None allows all."""
+
+    @property
+    def is_allowed(self) -> bool:
+        return self.only is None or self.only.issuperset(map(edit_identity, self.edits))
+
+    def with_edit(self, edit: Edit, plan: Maintenance, step: Step) -> DrainTrial:
+        """Return a copy of this candidate fix with one more edit and its instruction, `step`.
+
+        If the last instruction is a kubectl drain command, it stays last.
+        """
+        drains = bool(self.edits) and isinstance(self.edits[-1], AddDrainOptions)
+        end = len(self.edits) - drains
+        return replace(
+            self,
+            plan=plan,
+            edits=(*self.edits[:end], edit, *self.edits[end:]),
+            steps=(*self.steps[:end], step, *self.steps[end:]),
+        )
+
+    def without_edits(self, kind: type[Edit]) -> DrainTrial:
+        """Return a copy of this candidate fix without the edits of type `kind`.
+
+        Their instructions for the user are dropped too. Their effect on the simulated drain
+        (`plan`) stays.
+        """
+        return replace(
+            self,
+            edits=tuple(edit for edit in self.edits if edit.code != kind.code),
+            steps=tuple(step for step in self.steps if step.code != kind.code),
+        )
+
+
+def edit_identity(edit: Edit) -> object:
+    """Return a key for an edit. Options and orders are one edit that changes as the search goes on."""
+    return edit.code if isinstance(edit, AddDrainOptions | OrderNodes) else edit
+
+
+class Remedies(Record):
+    """The ways to let one blocked pod leave. Each yields the trial with one more edit, if it applies."""
+
+    stuck: SimulatedMaintenance
+    """The drain without any edit."""
+    trial: DrainTrial
+    simulated: SimulatedMaintenance
+    """The drain with the edits so far, which the pod blocks."""
+    blocked: UnevictedPod
+
+    @property
+    def plan(self) -> Maintenance:
+        return self.trial.plan
+
+    @property
+    def world(self) -> World:
+        return self.simulated.world
+
+    @property
+    def node(self) -> str:
+        return self.blocked.pod.node
+
+    def add_needed_options(self) -> Iterator[DrainTrial]:
+        """Add the kubectl drain options, such as --force, that the blocked pods require."""
+        here = [each for node in self.simulated.drained for each in node.blocked]
+        needed = {each.why: NEEDED_OPTION[each.why] for each in here if each.why in NEEDED_OPTION}
+        if self.blocked.why not in needed:
+            return
+        had = self.plan.options
+        options = replace(
+            had,
+            force=had.force or BlockReason.NO_CONTROLLER in needed,
+            delete_emptydir_data=had.delete_emptydir_data or BlockReason.LOCAL_DATA in needed,
+            ignore_daemonsets=had.ignore_daemonsets or BlockReason.DAEMON_SET in needed,
+        )
+        refused = (each.pod for each in here if each.why is BlockReason.LOCAL_DATA)
+        data = tuple(live.key for live in refused if self.simulated.operators.has_local_data(live))
+        yield self._with_options(options, tuple(sorted(needed.values())), data)
+
+    def _with_options(
+        self, options: DrainOptions, added: tuple[str, ...], data: tuple[str, ...] = ()
+    ) -> DrainTrial:
+        plan = replace(self.plan, options=options)
+        # In an upgrade, the next node is drained only once this one is back.
+        drained = plan.nodes if plan.replacement is None else (self.node,)
+        edit = AddDrainOptions(drained, added, options.flags, data)
+        earlier = [other for other in self.trial.edits if isinstance(other, AddDrainOptions)]
+        if earlier:
+            edit = replace(
+                edit,
+                added=tuple(dict.fromkeys((*earlier[0].added, *added))),
+                with_data=(*earlier[0].with_data, *data),
+            )
+        trial = self.trial.without_edits(AddDrainOptions)
+        return trial.with_edit(edit, plan, self._step(edit, plan))
+
+    def wait_differently(self) -> Iterator[DrainTrial]:
+        """Let kubectl drain wait without a timeout, or not wait for a pod that never stops."""
+        options, blocked = self.plan.options, self.blocked
+        live = self.world.store.pods.get(blocked.pod.key, blocked.pod)
+        if self.plan.replacement is not None and options.timeout_seconds:
+            return  # the time limit is the managed service's own
+        if blocked.why is BlockReason.TERMINATING and live.stuck and not options.skip_wait_seconds:
+            skipping = replace(options, skip_wait_seconds=_SKIP_WAIT_SECONDS)
+            yield self._with_options(skipping, skipping.flags[-1:])
+        elif options.timeout_seconds and any(node.out_of_time for node in self.simulated.drained):
+            patient = replace(options, timeout_seconds=0)
+            yield self._with_options(patient, ("--timeout=0s",))
+
+    def respect_cordon(self) -> Iterator[DrainTrial]:
+        """Narrow the tolerations of a pod that comes back to its node."""
+        if self.blocked.why is BlockReason.COMES_BACK and (item := self._workload()):
+            nodes = self.plan.snapshot.all(Node).values()
+            keys = {t.key for n in nodes for t in lasting_taints(n) if t.effect == NO_SCHEDULE}
+            # A network plugin's pods must start before any node is Ready.
+            edit = RespectCordon(str(Owner.of(item)), tuple(sorted({*keys, NOT_READY})))
+            if (changed := edit.apply_to_workload(item)) != item:
+                yield self._with_workload_edit(edit, changed)
+
+    def narrow_budget(self) -> Iterator[DrainTrial]:
+        """Take the pods that the budget cannot count out of its selector, by a label of their own."""
+        for key in self.blocked.budgets[:1]:
+            wrong = uncountable_pods(self.world, key)
+            others = [live for live in covered_pods(self.world, key) if live not in wrong]
+            if wrong and others:
+                labels = set.intersection(*(set(live.pod.labels) for live in wrong))
+                labels.difference_update(*(live.pod.labels for live in others))
+                for label in sorted(labels, key=lambda label: (len(label), label)):
+                    yield from self._with_budget_edit(NarrowBudget(key, label))
+
+    def count_in_pods(self) -> Iterator[DrainTrial]:
+        """Give a budget that cannot count its pods a number that lets one of them go."""
+        for key in self.blocked.budgets[:1]:
+            if uncountable_pods(self.world, key):
+                ready = sum(live.ready for live in self.world.initial.covered_pods(key))
+                yield from self._with_budget_edit(CountBudgetInPods(key, max(ready - 1, 0)))
+
+    def restart(self) -> Iterator[DrainTrial]:
+        """Restart the blocked pod's Deployment, so that its pods move without eviction."""
+        item = self._workload()
+        if (
+            item is not None
+            and Owner.of(item) not in self.simulated.broken_workloads
+            and self.blocked.budgets
+            and operator_of_pod(self.blocked.pod.pod, self.plan.snapshot) is None
+            and self.plan.replacement is None
+            and item.replica_limits is not None
+            and not is_custom_workload(item.kind)  # kubectl cannot restart it
+            and not any(Owner.of(other) == Owner.of(item) for other in self.plan.first)
+        ):
+            edit = RestartElsewhere(f"{item.namespace}/{item.name}", self.plan.nodes)
+            yield self._with_workload_edit(edit, with_restart_annotation(item))
+
+    def evict_unhealthy(self) -> Iterator[DrainTrial]:
+        if self.blocked.why is BlockReason.BUDGET and not self.blocked.pod.ready:
+            yield from self._with_budget_edit(EvictUnhealthyPods(self.blocked.budgets[0]))
+
+    def honor_taints(self) -> Iterator[DrainTrial]:
+        """Set nodeTaintsPolicy to Honor, so that topology spread ignores the cordoned node."""
+        item = self._workload()
+        if item is None or self.blocked.why is not BlockReason.BUDGET:
+            return
+        for constraint in item.template.spec.topology_spread_constraints:
+            if is_hard(constraint) and constraint.node_taints_policy != "Honor":
+                edit = HonorTaints(constraint.topology_key)
+                yield self._with_workload_edit(edit, edit.apply_to_workload(item))
+
+    def scale_up(self) -> Iterator[DrainTrial]:
+        """Add one replica to the blocked pod's workload, so that its budget allows an eviction.
+
+        This applies only if the budget can never allow an eviction at the current size, such as
+        minAvailable 1 with one replica. If a second replica is not enough, as with minAvailable
+        80%, the budget is changed too.
+        """
+        item = self._workload()
+        if self.blocked.why is not BlockReason.BUDGET or item is None:
+            return
+        if self.simulated.operators.writer_of(self.blocked.budgets[0]):
+            return  # the operator would adjust its budget
+        budget = self.world.snapshot.all(PodDisruptionBudget)[self.blocked.budgets[0]]
+        pods, more = budget.status.expected_pods, item.replicas + 1
+        enough = not never_allows(budget.spec, pods + 1)
+        if pods and never_allows(budget.spec, pods) and (enough or pods == 1):
+            kind, key = item.kind, f"{item.namespace}/{item.name}"
+            cordoned = () if self.plan.replacement else self.plan.nodes
+            edit = AddReplicaForDrain(kind, key, item.replicas, more, cordoned)
+            scaled = self._with_workload_edit(edit, with_replicas(item, more))
+            yield from [scaled] if enough else replace(self, trial=scaled).allow_one_eviction()
+
+    def reorder_nodes(self) -> Iterator[DrainTrial]:
+        """Change the upgrade's order so that the blocked node is drained last."""
+        plan = self.plan
+        tried = [edit.nodes for edit in self.trial.edits if isinstance(edit, OrderNodes)]
+        if (
+            plan.replacement is None
+            or plan.replacement.any_order
+            or self.node == plan.nodes[-1]
+            or self.blocked.why is not BlockReason.BUDGET
+        ):
+            return
+        if self.simulated.never_allows(self.blocked.budgets[0], self.blocked.pod):
+            return  # in no order
+        order = (*(name for name in plan.nodes if name != self.node), self.node)
+        if order in tried:
+            return
+        edit, changed = OrderNodes(order), replace(plan, nodes=order)
+        trial = self.trial.without_edits(OrderNodes)
+        yield trial.with_edit(edit, changed, self._step(edit, changed))
+
+    def add_node(self) -> Iterator[DrainTrial]:
+        """Add a copy of the blocked node, so that pending replacement pods have room."""
+        plan, cluster = self.plan, self.plan.cluster
+        waiting = any(
+            not live.node and self.simulated.is_new(live) for live in self.world.store.pods.values()
+        )
+        if self.blocked.why is BlockReason.BUDGET and waiting and self.node in cluster.nodes:
+            edit = node_like(cluster.nodes[self.node])
+            if edit is not None and edit.name not in cluster.nodes:
+                changed = replace(plan, snapshot=edit.apply_to_cluster(cluster).snapshot)
+                yield self.trial.with_edit(edit, changed, self._step(edit, plan))
+
+    def delete_extra_budget(self) -> Iterator[DrainTrial]:
+        """Delete the most permissive of several budgets that cover the blocked pod."""
+        if self.blocked.why is not BlockReason.SEVERAL_BUDGETS:
+            return
+        budgets = self.world.snapshot.all(PodDisruptionBudget)
+        by_allowed = sorted(
+            self.blocked.budgets, key=lambda key: (budgets[key].status.disruptions_allowed, key)
+        )
+        by_allowed.sort(key=lambda key: self.simulated.operators.writer_of(key) is None)
+        edit = DeleteBudget(by_allowed[-1], tuple(by_allowed[:-1]))
+        yield from self._with_budget_edit(edit)
+
+    def allow_one_eviction(self) -> Iterator[DrainTrial]:
+        if self.blocked.why is BlockReason.BUDGET:
+            yield from self._with_budget_edit(AllowOneEviction(self.blocked.budgets[0]))
+
+    def add_instance(self) -> Iterator[DrainTrial]:
+        """Give an operator's database with one instance a replica."""
+        plan, simulated, pod = self.plan, self.simulated, self.blocked.pod.pod
+        for key, managed in self._writers():
+            row = managed.rules.switchover
+            if row is None or not simulated.operators.governs(key):
+                continue
+            if simulated.never_allows(key, self.blocked.pod):
+                cordoned = () if plan.replacement else plan.nodes
+                nodes = [
+                    plan.snapshot.all(Node)[n].with_cordon(unschedulable=True) for n in cordoned
+                ]
+                roles = {label: row.replica for label in row.labels if label in pod.labels}
+                snapshot = plan.snapshot.with_objects([*nodes, *_replica_of(pod, roles, simulated)])
+                edit = AddInstance(*_place(managed), managed.instances_field, 2, cordoned)
+                yield from self._with_new_edit(edit, replace(plan, snapshot=snapshot))
+
+    def one_at_a_time(self) -> Iterator[DrainTrial]:
+        """Split a drain of several nodes, if a budget waits for a pod that needs another of them."""
+        plan, blocked = self.plan, self.blocked
+        several = plan.replacement is None and len(plan.nodes) > 1
+        waits = blocked.why is BlockReason.BUDGET and not is_hopeless(self.simulated, blocked)
+        options = [edit for edit in self.trial.edits if isinstance(edit, AddDrainOptions)]
+        if several and waits and len(options) == len(self.trial.edits):
+            changed = replace(plan, replacement=Replacement())
+            split = self.trial.without_edits(AddDrainOptions)
+            for edit in (OneNodeAtATime(), *(replace(e, nodes=plan.nodes[:1]) for e in options)):
+                split = split.with_edit(edit, changed, self._step(edit, plan))
+            yield split
+
+    def loosen_in_resource(self) -> Iterator[DrainTrial]:
+        """Change the custom resource so that its operator allows one eviction, or has no budgets."""
+        plan, simulated = self.plan, self.simulated
+        for key, managed in self._writers():
+            rules, budget = managed.rules, plan.snapshot.get(PodDisruptionBudget, key)
+            if rules.max_unavailable and budget and simulated.never_allows(key, self.blocked.pod):
+                pods = len(self.world.initial.budgets.pods[key])
+                spec = replace(budget.spec, min_available=pods - 1, max_unavailable=None)
+                snapshot = plan.snapshot.with_objects([replace(budget, spec=spec)])
+                edit = SetOperatorField(*_place(managed), rules.max_unavailable, 1)
+                yield from self._with_new_edit(edit, replace(plan, snapshot=snapshot))
+            # Without its budgets, a drain that only waits for room would take more pods down.
+            for switch in rules.switches[:1] if simulated.operators.governs(key) else ():
+                ((path, value),) = switch.fields.items()
+                keys = map(key_of, simulated.operators.budgets_of(managed))
+                edit = SetOperatorField(*_place(managed), path, value)
+                yield from self._with_new_edit(edit, without_budgets(plan, keys))
+
+    def _writers(self) -> Iterator[tuple[str, Managed]]:
+        for key in self.blocked.budgets:
+            if managed := self.simulated.operators.writer_of(key):
+                yield key, managed
+
+    # How edits are made
+
+    def _with_new_edit(self, edit: Edit, plan: Maintenance) -> Iterator[DrainTrial]:
+        if edit not in self.trial.edits:
+            yield self.trial.with_edit(edit, plan, self._step(edit, self.plan))
+
+    def _with_budget_edit(self, edit: BudgetEdit) -> Iterator[DrainTrial]:
+        plan = self.plan
+        if edit in self.trial.edits or edit.budget not in plan.snapshot.all(PodDisruptionBudget):
+            return
+        if self.stuck.operators.writer_of(edit.budget):
+            return  # the operator would revert it
+        changed = edit.apply_to_cluster(plan.cluster).snapshot
+        if changed.all(PodDisruptionBudget) != plan.cluster.snapshot.all(PodDisruptionBudget):
+            yield from self._with_new_edit(edit, replace(plan, snapshot=changed))
+
+    def _with_workload_edit(self, edit: Edit, item: Rollable) -> DrainTrial:
+        """Return the trial plus an edit that changes a workload.
+
+        The workload is changed before the first node is drained.
+        """
+        others = (other for other in self.plan.first if Owner.of(other) != Owner.of(item))
+        plan = replace(self.plan, first=(*others, item))
+        step = self._step(edit, self.plan)
+        if isinstance(edit, PodEdit):
+            original = self.plan.snapshot.get(type(item), f"{item.namespace}/{item.name}")
+            step = edit.workload_step(original or item)
+        return self.trial.with_edit(edit, plan, step)
+
+    def _step(self, edit: Edit, plan: Maintenance) -> Step:
+        return edit.step(self.stuck.blocked[0].pod.pod, plan.cluster)
+
+    def _workload(self) -> Rollable | None:
+        """Return the blocked pod's workload with the trial's edits, if it can be scaled and rolled out."""
+        owner = self.world.store.workload_of(self.blocked.pod)
+        item = self.world.initial.store.workloads.get(owner) if owner is not None else None
+        item = next((each for each in self.plan.first if Owner.of(each) == owner), item)
+        return as_rollable(item) if isinstance(item, Scalable) else None
+
+
+def _place(managed: Managed) -> tuple[ObjectIdentity, str]:
+    return ObjectIdentity(*managed.owner), managed.resource.group
+
+
+def _replica_of(pod: Pod, roles: dict[str, str], simulated: SimulatedMaintenance) -> list[Object]:
+    """Return a Pending copy of the pod with the labels `roles`, and new claims for it."""
+    snapshot, volumes, claims = simulated.world.initial.snapshot, [], []
+    for volume in pod.spec.volumes:
+        source = volume.persistent_volume_claim
+        old = source and snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{source.claim_name}")
+        if not source or not old:
+            volumes.append(volume)
+            continue
+        name = f"{old.name}-replica"
+        volumes.append(replace(volume, persistent_volume_claim=replace(source, claim_name=name)))
+        claims.append(
+            PersistentVolumeClaim(
+                metadata=replace(old.metadata, name=name, uid=name, annotations={}),
+                spec=replace(old.spec, volume_name=""),
+                status=PersistentVolumeClaimStatus(phase="Pending"),
+            )
+        )
+    name = f"{pod.name}-replica"
+    replica = Pod(
+        metadata=replace(pod.metadata, name=name, uid=name, labels={**pod.labels, **roles}),
+        spec=replace(pod.spec, node_name="", volumes=tuple(volumes)),
+        status=PodStatus(phase="Pending"),
+    )
+    return [replica, *bind_immediate_claims(claims, snapshot, simulated.world.server)]
+
+
+Remedy = Callable[[Remedies], Iterator[DrainTrial]]
+REMEDIES: Final[tuple[Remedy, ...]] = (
+    Remedies.wait_differently,
+    Remedies.respect_cordon,
+    Remedies.narrow_budget,
+    Remedies.add_instance,
+    Remedies.one_at_a_time,
+    Remedies.restart,
+    Remedies.evict_unhealthy,
+    Remedies.honor_taints,
+    Remedies.scale_up,
+    Remedies.reorder_nodes,
+    Remedies.add_node,
+    Remedies.delete_extra_budget,
+    Remedies.count_in_pods,
+    Remedies.allow_one_eviction,
+    Remedies.loosen_in_resource,
+)
