@@ -220,7 +220,7 @@ def _default_effects(fix: Fix, words: Wording) -> Iterator[str]:
         yield f"{every} waiting pods then fit."
     elif not fix.nodes:
         yield from [as_sentence(words.shorten(fix.result))] if fix.result else []
-    elif not (words.alone and first.tells_effect(words)):
+    elif not (words.alone and first.tells_effect):
         new = {edit.name for edit in fix.edits if isinstance(edit, AddNode)}
         nodes = ["the new node" if name in new else name for name in fix.nodes]
         there = words.alone and isinstance(first, NodeEdit) and nodes == [first.node]

@@ -5,7 +5,7 @@ The edits are only candidates. The caller must verify them in a simulation.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.api.devices import DeviceClass
@@ -159,10 +159,6 @@ def deletions_for(cause: Cause, on: PodAndRejectingNode) -> Iterator[DeletePods]
 
 
 # Rules about nodes
-
-
-def _cordon_edits(cause: NodeCordoned, on: PodAndRejectingNode) -> Iterator[Edit]:
-    yield Uncordon(on.node.name)
 
 
 def _taint_edits(cause: UntoleratedTaint, on: PodAndRejectingNode) -> Iterator[Edit]:
@@ -364,14 +360,6 @@ def _volume_limit_edits(cause: VolumeLimitReached, on: PodAndRejectingNode) -> I
         yield DeletePods(on.node.name, (pod.key,))
 
 
-def _claim_in_use_edits(cause: ClaimInUse, on: PodAndRejectingNode) -> Iterator[Edit]:
-    yield from _delete_only_conflict(cause.pods, len(cause.pods), on)
-
-
-def _disk_in_use_edits(cause: DiskInUse, on: PodAndRejectingNode) -> Iterator[Edit]:
-    yield from _delete_only_conflict((cause.pod,), 1, on)
-
-
 def _delete_only_conflict(
     pods: Sequence[str], count: int, on: PodAndRejectingNode
 ) -> Iterator[Edit]:
@@ -502,10 +490,6 @@ def _anti_affinity_edits(cause: PodToBeApartFrom, on: PodAndRejectingNode) -> It
     yield from _delete_only_conflict((cause.pod,), cause.count, on)
 
 
-def _existing_anti_affinity_edits(cause: RepelledByPod, on: PodAndRejectingNode) -> Iterator[Edit]:
-    yield from _delete_only_conflict((cause.pod,), cause.count, on)
-
-
 def _spread_label_edits(cause: SpreadLabelMissing, on: PodAndRejectingNode) -> Iterator[Edit]:
     yield SpreadIfPossible(cause.topology_key)
     yield from missing_labels(cause.topology_key, on.cluster)
@@ -535,23 +519,23 @@ def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
         yield LabelNodes(key, values, source)
 
 
-_EDITS: Final[dict[type[Cause], Callable[[Any, PodAndRejectingNode], Iterator[Edit]]]] = {
-    NodeCordoned: _cordon_edits,
+_EDITS: Final[dict[type[Cause], Callable[[Any, PodAndRejectingNode], Iterable[Edit]]]] = {
+    NodeCordoned: lambda _, on: [Uncordon(on.node.name)],
     UntoleratedTaint: _taint_edits,
     NodeAffinityMismatch: _node_affinity_edits,
     InsufficientResource: _resource_edits,
     TooManyPods: _pod_limit_edits,
     HostPortTaken: _host_port_edits,
     VolumeLimitReached: _volume_limit_edits,
-    ClaimInUse: _claim_in_use_edits,
-    DiskInUse: _disk_in_use_edits,
+    ClaimInUse: lambda cause, on: _delete_only_conflict(cause.pods, len(cause.pods), on),
+    DiskInUse: lambda cause, on: _delete_only_conflict((cause.pod,), 1, on),
     VolumeOutOfReach: _unreachable_volume_edits,
     ProvisionedElsewhere: _selected_node_edits,
     NoDevices: _device_edits,
     SkewTooLarge: _skew_edits,
     NoPodToBeNear: _pod_affinity_edits,
     PodToBeApartFrom: _anti_affinity_edits,
-    RepelledByPod: _existing_anti_affinity_edits,
+    RepelledByPod: lambda cause, on: _delete_only_conflict((cause.pod,), cause.count, on),
     SpreadLabelMissing: _spread_label_edits,
     AffinityLabelMissing: _affinity_label_edits,
 }

@@ -138,16 +138,14 @@ class _GroupProblem(FixProblem[Trial]):
             return
         causes = [*group.not_admitted, *group.waits, *(c for m in group.members for c in m.causes)]
         edits: dict[str, Edit] = {}
-        for cause in causes:
-            for edit in self._for_cause(cause, queue):
-                edits.setdefault(edit.message, edit)
-        others = (
+        for edit in chain(
+            *(self._for_cause(cause, queue) for cause in causes),
             self._placement_edits(),
             self._new_node_edits(),
             self._min_member_edits(causes),
             self._suspension_edits(),
-        )
-        for edit in chain(*others, self._priority_edits()):
+            self._priority_edits(),
+        ):
             edits.setdefault(edit.message, edit)
         yield from edits.values()
 
@@ -175,13 +173,13 @@ class _GroupProblem(FixProblem[Trial]):
         """Find the smallest queue weight at which the group starts, by doubling and bisection."""
         before = queue.spec.weight
         low, high = before, max(2, before * 2)
-        while not self._starts(RaiseWeight(queue.name, before, high)):
+        while self._outcome(RaiseWeight(queue.name, before, high)) is None:
             if high >= MAX_QUEUE_WEIGHT or self.work >= self.max_sessions // 2:
                 return None
             low, high = high, high * 2
         while high - low > 1 and self.work < self.max_sessions // 2:
             middle = (low + high) // 2
-            if self._starts(RaiseWeight(queue.name, before, middle)):
+            if self._outcome(RaiseWeight(queue.name, before, middle)) is not None:
                 high = middle
             else:
                 low = middle
@@ -308,9 +306,6 @@ class _GroupProblem(FixProblem[Trial]):
         """Return a pending pod of the group, or an empty pod if the group has none yet."""
         waiting = (self.cluster.waiting.get(member.pod) for member in self.group.members)
         return next((view.pod for view in waiting if view is not None), Pod())
-
-    def _starts(self, edit: Edit) -> bool:
-        return self._outcome(edit) is not None
 
     def _outcome(self, *edits: Edit) -> _Outcome | None:
         _, cluster = apply_all(edits, self.member(), self.cluster)

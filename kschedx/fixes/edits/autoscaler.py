@@ -21,9 +21,9 @@ class AutoscalerEdit(Edit):
 
     cost: ClassVar[Cost] = Cost.NODE_ADDED
     ask: ClassVar[str] = NODE_OWNER
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("New nodes cost money, so whoever runs the nodes must agree.",)
+    fixed_caveats: ClassVar[tuple[str, ...]] = (
+        "New nodes cost money, so whoever runs the nodes must agree.",
+    )
 
 
 class NodePoolEdit(AutoscalerEdit):
@@ -103,9 +103,8 @@ class AllowCapacityType(NodePoolEdit):
             {"op": "test", "path": f"{path}/key", "value": requirement.key},
             {"op": "add", "path": f"{path}/values/-", "value": self.capacity_type},
         ]
-        return kubectl(
-            "patch", _NODE_POOL, self.node_pool, "--type=json", "-p", compact_json(patch)
-        )
+        body = compact_json(patch)
+        return kubectl("patch", _NODE_POOL, self.node_pool, "--type=json", "-p", body)
 
 
 class RaiseGroupMaximum(AutoscalerEdit):

@@ -282,6 +282,7 @@ class LabelVolume(Edit):
 
     code: ClassVar[str] = "label-volume"
     cost: ClassVar[Cost] = Cost.REPAIRED
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("It sees the data that is on the volume.",)
     claim: str
     """The claim, as "namespace/name"."""
     volume: str
@@ -294,9 +295,6 @@ class LabelVolume(Edit):
 
     def describe(self, words: Wording) -> str:
         return as_sentence(f"{self.message}, if it is meant for this claim")
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("It sees the data that is on the volume.",)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]

@@ -91,9 +91,8 @@ class CompleteSecurityContext(UnreadFieldEdit):
         return f"Set the missing fields of securityContext in {words.workload}."
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("If an image runs as root, it also needs runAsUser.",) * (
-            "root-unset" in self.rules
-        )
+        caveat = "If an image runs as root, it also needs runAsUser."
+        return (caveat,) if "root-unset" in self.rules else ()
 
     def apply_to_workload(self, workload: W) -> W:
         traits = (own for own in self.traits if own[0] not in self.rules)
@@ -125,17 +124,15 @@ class LowerSecurityLevel(Edit):
 
     code: ClassVar[str] = "lower-security-level"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
+    fixed_caveats: ClassVar[tuple[str, ...]] = (
+        "That weakens it for all pods there, so do it only if these need their privileges.",
+    )
     namespace: str
     level: str
 
     @property
     def message(self) -> str:
         return f"lower Pod Security in namespace {self.namespace} to the level {self.level}"
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return (
-            "That weakens it for all pods there, so do it only if these need their privileges.",
-        )
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         item = cluster.snapshot.all(Namespace)[self.namespace]
@@ -195,9 +192,8 @@ class CreatePriorityClass(Edit):
         return f"create PriorityClass {self.name} again, with the value {self.value} that pods still have"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        return cluster.with_objects(
-            [PriorityClass(metadata=ObjectMeta(self.name), value=self.value)]
-        )
+        created = PriorityClass(metadata=ObjectMeta(self.name), value=self.value)
+        return cluster.with_objects([created])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         command = kubectl("create", "priorityclass", self.name, f"--value={self.value}")
@@ -209,10 +205,7 @@ class RemovePriorityClass(PodEdit):
 
     code: ClassVar[str] = "remove-priority-class"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
-
-    @property
-    def message(self) -> str:
-        return "remove priorityClassName"
+    message: ClassVar[str] = "remove priorityClassName"
 
     def describe(self, words: Wording) -> str:
         return as_sentence(f"{self.message} from {words.workload}, if the default priority will do")
@@ -226,14 +219,14 @@ class CreateServiceAccount(Edit):
 
     code: ClassVar[str] = "create-service-account"
     cost: ClassVar[Cost] = Cost.REPAIRED
+    fixed_caveats: ClassVar[tuple[str, ...]] = (
+        "It has only the rights that bindings give to its name.",
+    )
     name: str
 
     @property
     def message(self) -> str:
         return f"create ServiceAccount {self.name}"
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("It has only the rights that bindings give to its name.",)
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         return pod, cluster.with_objects([ServiceAccount.named(self.name, pod.namespace)])

@@ -84,13 +84,10 @@ class DeviceEdit(Edit):
             return Step(self.code, self.message, ObjectIdentity.of(claim), patch, command)
         spec = template.spec.spec
         patch = json_patch(spec, self._spec(spec), "/spec/spec")
+        recreate = replace_command(_arguments("resourceclaimtemplate", template), patch)
         # The pod's claim was made from the old template.
-        command = join_commands(
-            [
-                replace_command(_arguments("resourceclaimtemplate", template), patch),
-                delete_command([pod.key]) if pod.metadata.controller is not None else "",
-            ]
-        )
+        delete = delete_command([pod.key]) if pod.metadata.controller is not None else ""
+        command = join_commands([recreate, delete])
         return Step(self.code, self.message, ObjectIdentity.of(template), patch, command)
 
 
@@ -182,6 +179,7 @@ class DeleteDeviceClaim(Edit):
 
     code: ClassVar[str] = "delete-device-claim"
     cost: ClassVar[Cost] = Cost.OTHER_POD
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("Ask its owner first.",)
     claim: str
     """The ResourceClaim, as "namespace/name"."""
 
@@ -192,9 +190,6 @@ class DeleteDeviceClaim(Edit):
     @property
     def message(self) -> str:
         return f"delete claim {self.claim}, which no pod uses"
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Ask its owner first.",)
 
     def warning(self, words: Wording, harm: str) -> str:
         return f"Avoid deleting claim {words.name(self.claim)}: {harm}."

@@ -74,6 +74,7 @@ class RestartElsewhere(Edit):
 
     code: ClassVar[str] = "restart-elsewhere"
     cost: ClassVar[Cost] = Cost.REPAIRED
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("This starts a rollout, so ask its owner first.",)
     deployment: str
     """The Deployment, as "namespace/name"."""
     nodes: tuple[str, ...]
@@ -95,9 +96,6 @@ class RestartElsewhere(Edit):
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         names = few_names([words.name(each.deployment) for each in (self, *others)])
         return f"Cordon {few_names(self.nodes)}, and restart Deployments {names}."
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("This starts a rollout, so ask its owner first.",)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.deployment.partition("/")
@@ -180,15 +178,13 @@ class BudgetEdit(Edit):
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     ends_sync_failure: ClassVar[bool] = False
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("Ask the owner first.",)
     budget: str
     """The PodDisruptionBudget, as "namespace/name"."""
 
     @property
     def ask(self) -> str:
         return f"the owner of PodDisruptionBudget {self.budget}"
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Ask the owner first.",)
 
     def warning(self, words: Wording, harm: str) -> str:
         return f"Avoid loosening PodDisruptionBudget {words.name(self.budget)}: {harm}."
@@ -412,10 +408,7 @@ class OneNodeAtATime(Edit):
 
     code: ClassVar[str] = "one-node-at-a-time"
     cost: ClassVar[Cost] = Cost.REPAIRED
-
-    @property
-    def message(self) -> str:
-        return "drain one node at a time, and uncordon it before the next"
+    message: ClassVar[str] = "drain one node at a time, and uncordon it before the next"
 
 
 class OrderNodes(Edit):

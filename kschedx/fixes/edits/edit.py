@@ -226,6 +226,10 @@ class Edit(Record):
     """Whether to always show the edit's YAML diff, because its text does not say what to write."""
     changes_strategy: ClassVar[bool] = False
     """Whether the edit changes how many pods a rollout may stop at a time."""
+    in_custom_resource: ClassVar[bool] = False
+    """Whether the edit changes an operator's custom resource itself, which that does not revert."""
+    fixed_caveats: ClassVar[tuple[str, ...] | None] = None
+    """The `caveats`, if they are the same for all edits of the kind."""
 
     @property
     def scales_to(self) -> int | None:
@@ -236,9 +240,6 @@ class Edit(Record):
     def corrects(self) -> bool:
         """Whether the edit corrects a misspelling, which no other fix should then provide."""
         return False
-
-    in_custom_resource: ClassVar[bool] = False
-    """Whether the edit changes an operator's custom resource itself, which that does not revert."""
 
     @property
     def ask(self) -> str:
@@ -267,12 +268,15 @@ class Edit(Record):
         """Return one instruction for this edit and others of its kind; empty if each needs its own."""
         return ""
 
-    def tells_effect(self, words: Wording) -> bool:
-        """Return whether the edit's text already says where the pod would fit, so no more is needed."""
+    @property
+    def tells_effect(self) -> bool:
+        """Whether the edit's text already says where the pod would fit, so no more is needed."""
         return False
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         """Return sentences on the edit's drawbacks, and on whose approval it needs."""
+        if self.fixed_caveats is not None:
+            return self.fixed_caveats
         return (f"Ask {words.shorten(self.ask)} first.",) if self.ask else ()
 
     def warning(self, words: Wording, harm: str) -> str:
@@ -336,21 +340,15 @@ def _guard_containers(patch: Sequence[Operation], workload: Templated) -> tuple[
     container = re.compile(rf"{start}/(containers|initContainers)/(\d+)")
     lists = {"containers": spec.containers, "initContainers": spec.init_containers}
     places = (operation.get(key, "") for operation in patch for key in ("from", "path"))
-    tests = {
+    found = {
         (match[1], int(match[2])): None for place in places if (match := container.match(place))
     }
-    return (
-        *(
-            {
-                "op": "test",
-                "path": f"{start}/{kind}/{number}/name",
-                "value": lists[kind][number].name,
-            }
-            for kind, number in tests
-            if number < len(lists[kind])
-        ),
-        *patch,
+    tests = (
+        {"op": "test", "path": f"{start}/{kind}/{number}/name", "value": lists[kind][number].name}
+        for kind, number in found
+        if number < len(lists[kind])
     )
+    return (*tests, *patch)
 
 
 class PodEdit(Edit):

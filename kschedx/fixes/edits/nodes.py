@@ -45,14 +45,12 @@ class NodeEdit(Edit):
     """Base class of the edits of one node."""
 
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("Whoever runs the nodes must agree.",)
     node: str
 
     @property
     def ask(self) -> str:
         return NODE_OWNER
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Whoever runs the nodes must agree.",)
 
     def apply_to_node(self, node: Node) -> Node:
         raise NotImplementedError
@@ -73,6 +71,8 @@ class Uncordon(NodeEdit):
 
     code: ClassVar[str] = "uncordon"
     cost: ClassVar[Cost] = Cost.REPAIRED
+    tells_effect: ClassVar[bool] = True
+    fixed_caveats: ClassVar[tuple[str, ...]] = ()
 
     @property
     def message(self) -> str:
@@ -92,12 +92,6 @@ class Uncordon(NodeEdit):
         nodes = few_names([each.node for each in (self, *others)])
         return f"Uncordon {nodes}, if they can be used again."
 
-    def tells_effect(self, words: Wording) -> bool:
-        return True
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ()
-
     def apply_to_node(self, node: Node) -> Node:
         return node.with_cordon(unschedulable=False)
 
@@ -109,6 +103,9 @@ class RemoveTaint(NodeEdit):
     """An edit that removes one taint from a node."""
 
     code: ClassVar[str] = "remove-taint"
+    fixed_caveats: ClassVar[tuple[str, ...]] = (
+        "Any pod may then use that node, so whoever runs it must agree.",
+    )
     key: str
     value: str
     effect: str
@@ -124,9 +121,6 @@ class RemoveTaint(NodeEdit):
     def describe(self, words: Wording) -> str:
         return f"Remove the taint {self.taint} from {self.node}."
 
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Any pod may then use that node, so whoever runs it must agree.",)
-
     def apply_to_node(self, node: Node) -> Node:
         return node.without_taint(self.taint)
 
@@ -138,6 +132,7 @@ class LabelNode(NodeEdit):
     """An edit that adds a label to a node, or changes its value."""
 
     code: ClassVar[str] = "label-node"
+    fixed_caveats: ClassVar[tuple[str, ...]] = ()
     key: str
     value: str
 
@@ -151,9 +146,6 @@ class LabelNode(NodeEdit):
 
     def describe(self, words: Wording) -> str:
         return f"Label {self.node} with {self.key}={self.value}, if that is true of it."
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ()
 
     def apply_to_node(self, node: Node) -> Node:
         return node.with_label(self.key, self.value)
@@ -190,6 +182,7 @@ class LabelNodes(Edit):
     code: ClassVar[str] = "label-nodes"
     ask: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("Whoever runs the nodes must agree.",)
     key: str
     values: tuple[tuple[str, str], ...]
     """The label's value for each node, as (node, value), in the cluster's order."""
@@ -207,9 +200,6 @@ class LabelNodes(Edit):
         nodes = few_names([node for node, _ in self.values])
         source = "its name" if self.source == "name" else f"the label {self.source}"
         return f"Give {nodes} the label {self.key}, with the value of {source}."
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Whoever runs the nodes must agree.",)
 
     def _by_value(self) -> dict[str, list[str]]:
         nodes: dict[str, list[str]] = {}
@@ -240,6 +230,7 @@ class AddNode(Edit):
     code: ClassVar[str] = "add-node"
     ask: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_ADDED
+    tells_effect: ClassVar[bool] = True
     like: str
     cpu_milli: int
     memory_bytes: int
@@ -380,9 +371,6 @@ class AddNode(Edit):
         slices = words.cluster.snapshot.all(ResourceSlice).values()
         if words.pod.spec.resource_claims and any(s.spec.node_name == self.like for s in slices):
             yield f"devices like those of {self.like}"
-
-    def tells_effect(self, words: Wording) -> bool:
-        return True
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         like = words.cluster.nodes.get(self.like)

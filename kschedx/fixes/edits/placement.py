@@ -42,6 +42,7 @@ class AddToleration(PodEdit):
     code: ClassVar[str] = "add-toleration"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     needs_diff: ClassVar[bool] = True
+    fixed_caveats: ClassVar[tuple[str, ...]] = ()
     key: str
     value: str
     effect: str
@@ -64,16 +65,14 @@ class AddToleration(PodEdit):
         taint = Taint(self.key, self.value, self.effect)
         return f"Tolerate the taint {taint}, if whoever runs those nodes agrees."
 
-    def tells_effect(self, words: Wording) -> bool:
-        return self.is_spot
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ()
-
     @property
     def is_spot(self) -> bool:
         """Whether the taint marks nodes that the cloud may take back."""
         return bool(_SPOT.search(f"{self.key}={self.value}"))
+
+    @property
+    def tells_effect(self) -> bool:
+        return self.is_spot
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         operator = "Equal" if self.value else "Exists"
@@ -153,13 +152,10 @@ class DropNodeAffinity(AffinityEdit):
 
     code: ClassVar[str] = "drop-node-affinity"
     gives_up: ClassVar[bool] = True
+    rule: ClassVar[tuple[str, ...]] = (NODE_AFFINITY,)
     required: str
     """The requirement in words, such as "zone in (a, b)"."""
     keys: tuple[str, ...] = ()
-
-    @property
-    def rule(self) -> tuple[str, ...]:
-        return (NODE_AFFINITY,)
 
     @property
     def message(self) -> str:
@@ -176,12 +172,9 @@ class WidenNodeAffinity(AffinityEdit):
     """An edit that lets the pod's required node affinity accept one more value of a label."""
 
     code: ClassVar[str] = "widen-node-affinity"
+    rule: ClassVar[tuple[str, ...]] = (NODE_AFFINITY,)
     key: str
     value: str
-
-    @property
-    def rule(self) -> tuple[str, ...]:
-        return (NODE_AFFINITY,)
 
     @property
     def message(self) -> str:
@@ -265,6 +258,7 @@ class KeepOnOneNode(PodEdit):
 
     code: ClassVar[str] = "keep-on-one-node"
     needs_diff: ClassVar[bool] = True
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("They then fail together with that node.",)
     labels: tuple[tuple[str, str], ...]
 
     @property
@@ -274,9 +268,6 @@ class KeepOnOneNode(PodEdit):
 
     def describe(self, words: Wording) -> str:
         return f"Keep all pods of {words.workload} on one node, with a pod affinity."
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("They then fail together with that node.",)
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
@@ -290,6 +281,7 @@ class RunBeside(KeepOnOneNode):
     """An edit that adds a pod affinity, so that the pod runs on the node of another workload's."""
 
     code: ClassVar[str] = "run-beside"
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("Both can then mount the volume.",)
     other: str
     """The other workload, such as "StatefulSet db"."""
 
@@ -299,9 +291,6 @@ class RunBeside(KeepOnOneNode):
 
     def describe(self, words: Wording) -> str:
         return as_sentence(f"let {words.workload} {self.message}")
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Both can then mount the volume.",)
 
 
 # Topology spread
@@ -475,6 +464,9 @@ class DropHostPort(PodEdit):
 
     code: ClassVar[str] = "drop-host-port"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
+    fixed_caveats: ClassVar[tuple[str, ...]] = (
+        "Clients must then reach it another way, such as through a Service.",
+    )
     port: int
     protocol: str
 
@@ -484,9 +476,6 @@ class DropHostPort(PodEdit):
 
     def describe(self, words: Wording) -> str:
         return f"Remove the host port {self.port} from {words.workload}."
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Clients must then reach it another way, such as through a Service.",)
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(
@@ -537,16 +526,13 @@ class LeaveHostNetwork(PodEdit):
     code: ClassVar[str] = "leave-host-network"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     gives_up: ClassVar[bool] = True
-
-    @property
-    def message(self) -> str:
-        return "set hostNetwork: false and remove every host port"
+    fixed_caveats: ClassVar[tuple[str, ...]] = (
+        "It then no longer sees or serves the node's network.",
+    )
+    message: ClassVar[str] = "set hostNetwork: false and remove every host port"
 
     def describe(self, words: Wording) -> str:
         return f"Turn off hostNetwork in {words.workload} and remove its host ports."
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("It then no longer sees or serves the node's network.",)
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         without = pod.with_spec(host_network=False)

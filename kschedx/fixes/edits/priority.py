@@ -45,15 +45,12 @@ class RaisePriority(PodEdit):
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(priority=None, priority_class_name=self.class_name)
 
-    def _admit(self, pod: Pod) -> Pod:
-        return self.apply_to_pod(pod).with_spec(priority=self.priority)
-
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         if not self.priority_class:
             metadata = ObjectMeta(name=self.class_name, uid=self.class_name)
             created = PriorityClass(metadata=metadata, value=self.priority)
             cluster = cluster.with_objects([created])
-        return self._admit(pod), cluster
+        return self.apply_to_pod(pod).with_spec(priority=self.priority), cluster
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         step = PodEdit.step(self, pod, cluster)

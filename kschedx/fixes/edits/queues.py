@@ -238,6 +238,7 @@ class SuspendJob(GroupEdit):
 
     code: ClassVar[str] = "suspend-job"
     cost: ClassVar[Cost] = Cost.OTHER_POD
+    fixed_caveats: ClassVar[tuple[str, ...]] = ("Ask its owner first.",)
     job: str
     """The Volcano Job that owns the group, as "namespace/name"."""
 
@@ -248,9 +249,6 @@ class SuspendJob(GroupEdit):
     @property
     def message(self) -> str:
         return f"suspend Volcano Job {self.job}, which has not started"
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Ask its owner first.",)
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         name = self._group(cluster).name

@@ -121,13 +121,13 @@ class LowerPartition(SetPartition):
     """An edit that lowers a StatefulSet's partition, so that a pod of the old revision is updated."""
 
     code: ClassVar[str] = "lower-partition"
+    fixed_caveats: ClassVar[tuple[str, ...]] = (
+        "Its other outdated pods from that number up restart too.",
+    )
 
     @property
     def message(self) -> str:
         return f"set partition {self.partition} in StatefulSet {self.stateful_set}"
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Its other outdated pods from that number up restart too.",)
 
     def describe(self, words: Wording) -> str:
         return f"Lower the partition of StatefulSet {words.name(self.stateful_set)} to {self.partition}."
