@@ -14,10 +14,14 @@ from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.assumed_cluster import assumption, with_base, without_cluster_fixes
-from kschedx.gate.base import compare_with_base
 from kschedx.gate.baseline import with_current_names
-from kschedx.gate.check import Simulators, merge_both_cases, run_rules
-from kschedx.gate.delivery import ManifestChange, find_unknown_removals, plan_delivery
+from kschedx.gate.check import Simulators, compare_with_base, merge_both_cases, run_rules
+from kschedx.gate.delivery import (
+    ManifestChange,
+    UncheckedInput,
+    find_unknown_removals,
+    plan_delivery,
+)
 from kschedx.gate.findings import Checked, CheckOutcome, Finding, worse_than
 from kschedx.gate.pod_sets import resources_in
 from kschedx.gate.rules.already_failing import AlreadyFailing
@@ -27,7 +31,6 @@ from kschedx.gate.rules.table import RULE, is_error, outcome_of
 from kschedx.gate.settings import CheckSettings
 from kschedx.gate.suspects import with_fields
 from kschedx.gate.targets import NEW
-from kschedx.gate.unchecked import UncheckedInput
 from kschedx.gate.volcano_jobs import new_jobs
 from kschedx.reports.check import CheckReport
 from kschedx.reports.upgrade import RolloutReport

@@ -16,10 +16,15 @@ from kschedx.api.workloads.workload import Rollable, runs_to_completion
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import apply_non_workloads
-from kschedx.gate.delivery import Delivery, ManifestChange, find_unknown_removals, plan_delivery
+from kschedx.gate.delivery import (
+    Delivery,
+    ManifestChange,
+    UncheckedInput,
+    find_unknown_removals,
+    plan_delivery,
+)
 from kschedx.gate.refusals import conflict_message, refusal_message, refused_fields
 from kschedx.gate.targets import NEW, CheckTarget
-from kschedx.gate.unchecked import UncheckedInput
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.scenarios.story import Story

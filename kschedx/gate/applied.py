@@ -17,13 +17,14 @@ from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
+from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.cluster.clock import Timing
-from kschedx.cluster.ownership import is_one_per_node
+from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.pod_creation import CreationRefusal, admit_pod, next_pod_of, refusals
 from kschedx.cluster.references import ObjectName
+from kschedx.cluster.workload import jobs_of, state_of
 from kschedx.gate.delivery import Delivery
-from kschedx.gate.refused_pods import refusals_of
 from kschedx.gate.targets import (
     CHANGED,
     NEW,
@@ -126,26 +127,19 @@ class Applied(Record, dict=True):
 
     @property
     def new_or_scaled(self) -> Iterator[CheckTarget]:
-        """The workloads that the manifests create or scale up.
-
-        Workloads are left out if the API server rejects their pods or kschedx cannot simulate them.
-        """
-        for target in self.targets:
-            if target.change in (NEW, SCALED) and self._can_simulate(target):
-                yield target
+        """The simulated workloads that the manifests create or scale up."""
+        return self._simulated(NEW, SCALED)
 
     @property
     def changed(self) -> Iterator[CheckTarget]:
-        """The workloads for which the manifests start a rollout.
+        """The simulated workloads for which the manifests start a rollout."""
+        return self._simulated(CHANGED)
 
-        Workloads are left out if the API server rejects their pods or kschedx cannot simulate them.
-        """
-        for target in self.targets:
-            if target.change == CHANGED and self._can_simulate(target):
+    def _simulated(self, *changes: str) -> Iterator[CheckTarget]:
+        """Yield the targets with these changes, unless their pods are refused or cannot be simulated."""
+        for target in (own for own in self.targets if own.change in changes):
+            if target.shown not in self.refused and not target.why_not_simulated:
                 yield target
-
-    def _can_simulate(self, target: CheckTarget) -> bool:
-        return target.shown not in self.refused and not target.why_not_simulated
 
     @cached_property
     def after(self) -> Snapshot:
@@ -210,13 +204,36 @@ def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool =
     admission = Admission(cluster, release)
     refused, doubts = {}, {}
     for target in delivery.targets:
-        found = list(refusals_of(target, admission, control_plane))
+        found = list(_refusals_of(target, admission, control_plane))
         if certain := {own.message: own for own in found if own.is_certain}:
             refused[target.shown] = tuple(certain.values())
         elif found:
             doubts[target.shown] = found[0]
     world = _AppliedWorld(control_plane, cluster, Timing())
     return _simulate(Applied(delivery, cluster, refused, doubts, world, control_plane, with_fixes))
+
+
+def _refusals_of(
+    target: CheckTarget, admission: Admission, plane: ControlPlane
+) -> Iterator[CreationRefusal]:
+    """Yield the refusals of a target's pods. An unchanged one has some only if it lacks pods now."""
+    item, cluster = target.item, admission.snapshot
+    reporter = recorded_for(target, cluster)
+    if target.change != SAME:
+        yield from plane.refusals.of(item, admission, reporter)
+        return
+    if target.workload is not None and not target.why_not_simulated:
+        causes = state_of(cluster, target.workload, admission.server).not_created
+        yield from (own for own in causes if isinstance(own, CreationRefusal))
+    yield from filter(None, [plane.refusals.reported(reporter, item, cluster)])
+
+
+def recorded_for(target: CheckTarget, cluster: Snapshot) -> Owner:
+    """Return the workload whose controller reports on the target. For a CronJob that is a Job."""
+    shown = target.shown
+    cron = cluster.get(CronJob, f"{shown.namespace}/{shown.name}")
+    jobs = jobs_of(cron, cluster) if cron is not None and shown.kind == cron.kind_name else ()
+    return Owner.of(jobs[-1]) if jobs else target.owner
 
 
 def _simulate(start: Applied, rolling: Sequence[CheckTarget] = ()) -> Applied:

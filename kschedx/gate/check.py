@@ -1,21 +1,34 @@
-"""Runs all rules on one set of manifests."""
+"""Runs all rules on a set of manifests, and compares the findings with those for the base."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import islice
 
 from kschedx.api.record import Record, replace
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied, apply
-from kschedx.gate.delivery import Delivery, UnknownRemovals
-from kschedx.gate.findings import Finding
+from kschedx.gate.delivery import (
+    Delivery,
+    ManifestChange,
+    UncheckedInput,
+    UnknownRemovals,
+    plan_delivery,
+)
+from kschedx.gate.findings import Finding, worse_than
 from kschedx.gate.hooks import check_hooks
 from kschedx.gate.next_rollout import NEXT_ROLLOUT
 from kschedx.gate.rollouts import Simulate
+from kschedx.gate.rules.already_failing import AlreadyFailing
+from kschedx.gate.rules.immutable_field import ImmutableField
 from kschedx.gate.rules.not_checked import NotChecked
 from kschedx.gate.rules.rule import CheckContext
-from kschedx.gate.rules.table import RULES, is_error
-from kschedx.gate.unchecked import UncheckedInput
+from kschedx.gate.rules.table import RULE, RULES, is_error
+from kschedx.gate.targets import CHANGED, workloads_of
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.snapshot.files.manifests import Manifests
+from kschedx.snapshot.snapshot import key_of
+
+Find = Callable[..., tuple[list[Finding], Applied]]
+"""A function that runs all rules on manifests, and returns the findings and the simulation."""
 
 
 class Simulators(Record):
@@ -103,3 +116,89 @@ def merge_both_cases(
                 )
             merged.setdefault(reported.key, reported)
     return list(merged.values())
+
+
+def compare_with_base(
+    findings: Sequence[Finding], change: ManifestChange, delivery: Delivery, find: Find
+) -> tuple[list[Finding], list[Finding]]:
+    """Split the findings into (new or worse, already known).
+
+    `change.base` holds the manifests that were applied last. A finding is already known if checking
+    them gives the same finding, with at least the same `amount`.
+    """
+    if change.base is None:
+        return list(findings), []
+    last = ManifestChange(change.base, server_side=change.server_side)
+    base = plan_delivery(last, delivery.before, delivery.applier.server)
+    of_base, with_base = find(base, with_fixes=False)
+    # A snapshot may be older than the base. Any other refusal recurs with each change.
+    workloads = {target.shown for target in base.targets}
+    refusals = {(f.object, f.label) for f in findings if f.object in workloads}
+    of_base = [
+        f for f in of_base if f.rule != ImmutableField.code or (f.object, f.label) in refusals
+    ]
+    new = worse_than(findings, _hiding_findings(of_base, base, delivery.manifests))
+    excused = [finding for finding in findings if finding not in new]
+    return [*new, *_on_top_of_base(change, with_base, [*of_base, *new], find)], excused
+
+
+def _hiding_findings(
+    findings: Sequence[Finding], base: Delivery, manifests: Manifests
+) -> list[Finding]:
+    """Return the findings of the base manifests that can count as already known.
+
+    A known finding hides the same finding in the new manifests. Three kinds of findings are left out.
+    The first are errors that recur with every change: those of hooks, and of workloads that
+    overwrite another field manager's fields. The second are "not-checked" findings about an object
+    whose manifest has changed. The third are the workloads that are already failing.
+    """
+    recurring = {ObjectName.of(hook.item) for hook in manifests.hooks}
+    recurring |= {target.shown for target in base.targets if target.overwrites}
+    last = base.manifests.written
+    changed = {
+        ObjectName.of(item)
+        for item in manifests.items
+        if item != last.get(type(item), key_of(item))
+    }
+    return [
+        finding
+        for finding in findings
+        if finding.rule != AlreadyFailing.code
+        and not (finding.object in recurring and is_error(finding))
+        and not (finding.object in changed and RULE[finding.rule].leaves_unchecked)
+    ]
+
+
+def _on_top_of_base(
+    change: ManifestChange,
+    with_base: Applied,
+    findings: Sequence[Finding],
+    find: Find,
+) -> list[Finding]:
+    """Check updates of workloads that are in the base manifests but not in the cluster.
+
+    These workloads are first created from the base manifests. The change is then applied on top.
+    Return the errors that are not already in `findings`. Of a workload whose pods do not run, only
+    refused changes count.
+    """
+    stuck = {finding.object for finding in findings if RULE[finding.rule].stops_pods}
+    created = {t.shown: t for t in with_base.targets if t.before is None and t.replaces is None}
+    if not created:
+        return []
+    # The simulation leaves out a workload whose pods are refused.
+    left_out = (own for name, own in created.items() if name in with_base.refused)
+    cluster = with_base.after.with_objects(workloads_of(left_out))
+    delivery = plan_delivery(change, cluster, with_base.control_plane.server, assume_removal=True)
+    if not any(
+        t.shown in created and (t.refused or (t.change == CHANGED and t.shown not in stuck))
+        for t in delivery.targets
+    ):
+        return []
+    keys = {finding.key for finding in findings}
+    note = "The cluster lacks it, so it is created from the base first."
+    return [
+        replace(finding, notes=(*finding.notes, note))
+        for finding in find(delivery)[0]
+        if finding.object in created and finding.key not in keys and is_error(finding)
+        if finding.object not in stuck or finding.rule == ImmutableField.code
+    ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from functools import cached_property
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Final, Self
 
 from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
@@ -29,13 +29,16 @@ from kschedx.snapshot.admission.apply import Applier, has_all_fields
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
 from kschedx.snapshot.admission.unread_fields import unknown_fields_of
 from kschedx.snapshot.files.hooks import Hook, HookRules
-from kschedx.snapshot.files.manifests import Manifests
+from kschedx.snapshot.files.manifests import Manifests, Unread
+from kschedx.snapshot.files.other_resources import OtherResource
+from kschedx.snapshot.files.unrendered import Unrendered
 from kschedx.snapshot.kinds import APPLIED, OPERATED, ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 if TYPE_CHECKING:
     from kschedx.gate.operated import ResourceChange
 
+MUST_BE_RENDERED: Final = "the manifests must be rendered first"
 _OUTLIVE_DELETION: Final = (Namespace, Node, PersistentVolume)
 """The kinds whose deletion is not simulated."""
 _IN_RELEASES: Final[tuple[type[Object], ...]] = (
@@ -63,6 +66,32 @@ class ManifestChange(Record):
     """
     server_side: bool | None = None
     """Whether the manifests are applied server-side; None if they are applied as the last time."""
+
+
+class UncheckedInput(Record):
+    """Input that would create pods but cannot be checked, such as unrendered Helm charts."""
+
+    unrendered: Sequence[Unrendered] = ()
+    """The kustomizations and Helm charts, which must be rendered before they can be checked."""
+    skipped: Sequence[Unread] = ()
+    """The patches and templates that --skip-other-files has skipped."""
+    custom_resources: Sequence[OtherResource] = ()
+    """The custom resources that create pods.
+
+    Those that are identical in the --base manifests are left out.
+    """
+    unrendered_base: Sequence[Unrendered] = ()
+    """The kustomizations and Helm charts in --base, unless the new manifests have some too."""
+
+    @classmethod
+    def of(cls, change: ManifestChange) -> Self:
+        manifests = change.manifests
+        in_base = [] if change.base is None else [item.value for item in change.base.custom]
+        custom = [
+            item for item in manifests.custom if item.makes_pods and item.value not in in_base
+        ]
+        base = () if change.base is None or manifests.unrendered else change.base.unrendered
+        return cls(manifests.unrendered, manifests.unread, custom, base)
 
 
 class Delivery(Record, dict=True):

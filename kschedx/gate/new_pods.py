@@ -204,12 +204,9 @@ class NewPods(Record, dict=True):
         scheduler = self.applied.control_plane.scheduler_for(first.pod)
         cluster, workload = world.cluster, target.workload
         # Without the object, a new workload of a custom kind would be taken for an operator.
-        if (
-            workload is not None
-            and self.applied.before.get(type(workload), key_of(workload)) is None
-        ):
-            kind = BY_TYPE.get(type(workload))
-            cluster = cluster.with_objects([workload]) if kind and kind.custom else cluster
+        if workload is not None and (kind := BY_TYPE.get(type(workload))) and kind.custom:
+            is_new = self.applied.before.get(type(workload), key_of(workload)) is None
+            cluster = cluster.with_objects([workload]) if is_new else cluster
         diagnosed = DiagnosedPod.of(first.view, cluster, scheduler)
         unknown_reason = (
             world.not_checked.get(first.key)

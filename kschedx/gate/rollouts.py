@@ -75,7 +75,9 @@ class RolloutProblem(Record):
         """Return the finding that says where the rollout gets stuck."""
         target, result, run = self.target, self.result, self.result.worst
         headline = f"the rollout of {target.shown} {verb} deadlock{run.where}"
-        notes = (*result.story, *result.warnings, *_trigger(target))
+        notes = (*result.story, *result.warnings)
+        if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
+            notes += (f"It rolls out only because these fields of its template change: {fields}.",)
         return Finding(
             code,
             target.shown,
@@ -175,16 +177,6 @@ def _lines(run: RolloutRun) -> Iterator[str]:
         yield wait.message
     if run.undo is not None:
         yield run.undo.message
-
-
-def _trigger(target: CheckTarget) -> Iterator[str]:
-    """Yield a sentence that names the pod template fields whose change starts the rollout.
-
-    It is meant for rollouts that may surprise the user. Nothing is yielded unless the
-    template has the CHANGED_FIELDS annotation.
-    """
-    if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
-        yield f"It rolls out only because these fields of its template change: {fields}."
 
 
 def first_full_fix(result: RolloutResult) -> tuple[Fix, ...]:

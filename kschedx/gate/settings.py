@@ -64,51 +64,24 @@ def settings_from(value: Any, name: str) -> CheckSettings:
         raise _wrong(name, "not an object with the key check")
     for key in check:
         if key not in _FIELDS:
-            near = closest_names(str(key), _FIELDS, 1)
-            raise _wrong(name, f"check.{key} is not known", near[0] if near else None)
-    return CheckSettings(
-        severities=_severities(check.get("severity", {}), name),
-        disabled=_parse_disabled(check.get("disable", []), name),
-        fail_on=_fail_on(check.get("failOn", FailOn.ERROR), name),
-        baseline=_text(check.get("baseline"), name),
-        node_loss=_flag(check.get("nodeLoss", False), name),
-    )
-
-
-def _severities(value: Any, name: str) -> dict[str, Severity]:
-    if not isinstance(value, dict):
+            hint = did_you_mean(closest_names(str(key), _FIELDS, 1))
+            raise _wrong(name, f"check.{key} is not known", hint)
+    if not isinstance(levels := check.get("severity", {}), dict):
         raise _wrong(name, "check.severity is not an object of rules and levels")
-    return {
+    severities = {
         _rule(str(rule), name): _level(str(level), f"{name}: check.severity.{rule}")
-        for rule, level in value.items()
+        for rule, level in levels.items()
     }
-
-
-def _parse_disabled(value: Any, name: str) -> frozenset[str]:
-    if not isinstance(value, list):
+    if not isinstance(rules := check.get("disable", []), list):
         raise _wrong(name, "check.disable is not a list of rules")
-    return frozenset(_rule(str(rule), name) for rule in value)
-
-
-def _fail_on(value: Any, name: str) -> FailOn:
-    try:
-        return FailOn(value)
-    except ValueError as error:
-        raise _wrong(
-            name, f"check.failOn is {value!r}, not one of {_join_values(FailOn)}"
-        ) from error
-
-
-def _text(value: Any, name: str) -> str | None:
-    if value is None or isinstance(value, str):
-        return value
-    raise _wrong(name, "check.baseline is not a path")
-
-
-def _flag(value: Any, name: str) -> bool:
-    if isinstance(value, bool):
-        return value
-    raise _wrong(name, "check.nodeLoss is neither true nor false")
+    disabled = frozenset(_rule(str(rule), name) for rule in rules)
+    if (fail_on := check.get("failOn", FailOn.ERROR)) not in list(FailOn):
+        raise _wrong(name, f"check.failOn is {fail_on!r}, not one of {', '.join(FailOn)}")
+    if not isinstance(baseline := check.get("baseline"), str | None):
+        raise _wrong(name, "check.baseline is not a path")
+    if not isinstance(node_loss := check.get("nodeLoss", False), bool):
+        raise _wrong(name, "check.nodeLoss is neither true nor false")
+    return CheckSettings(severities, disabled, FailOn(fail_on), baseline, node_loss)
 
 
 def _parse_severity(text: str) -> tuple[str, Severity]:
@@ -127,7 +100,7 @@ def _level(text: str, place: str, error: type[KschedxError] = KschedxError) -> S
     try:
         return Severity(text)
     except ValueError as cause:
-        problem = f"{place}: {text!r} is not one of {_join_values(Severity)}"
+        problem = f"{place}: {text!r} is not one of {', '.join(Severity)}"
         raise error("not-a-severity", problem) from cause
 
 
@@ -142,10 +115,5 @@ def _rule(text: str, place: str, error: type[KschedxError] = KschedxError) -> st
     )
 
 
-def _join_values(values: Iterable[str]) -> str:
-    return ", ".join(str(value) for value in values)
-
-
-def _wrong(name: str, what: str, near: str | None = None) -> KschedxError:
-    hint = f"did you mean {near}?" if near else _HINT
-    return KschedxError("wrong-settings", f"{name}: {what}", hint=hint)
+def _wrong(name: str, what: str, hint: str | None = None) -> KschedxError:
+    return KschedxError("wrong-settings", f"{name}: {what}", hint=hint or _HINT)

@@ -13,12 +13,12 @@ from kschedx.cluster.references import ObjectName
 from kschedx.fixes.commands import check_output_of
 from kschedx.gate import suspects
 from kschedx.gate.applied import Applied
+from kschedx.gate.delivery import MUST_BE_RENDERED, UncheckedInput
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.new_pods import NewPods
 from kschedx.gate.refusals import refused_fields
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.gate.targets import CHANGED, CheckTarget
-from kschedx.gate.unchecked import MUST_BE_RENDERED, UncheckedInput
 from kschedx.gate.volcano_jobs import JobOutcome
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 

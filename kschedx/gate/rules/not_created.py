@@ -10,11 +10,10 @@ from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import ARGO_CD
 from kschedx.fixes.fix import Fix, for_manifests
 from kschedx.gate import suspects
-from kschedx.gate.applied import Applied
+from kschedx.gate.applied import Applied, recorded_for
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.findings import Finding, Severity, part_of, pods_would_not
 from kschedx.gate.new_pods import MAX_FIX_SEARCHES, counted_pods, wanted_pods
-from kschedx.gate.refused_pods import recorded_for
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.gate.targets import SAME, CheckTarget
 from kschedx.snapshot.admission.validation import immutable_in_workload
@@ -118,9 +117,8 @@ class PodsNotCreated(CheckRule):
             ):
                 name = ObjectName.of(earlier)
                 why = "it still exists from an earlier run, and its delete policy keeps it"
-                yield Finding(self.code, name, f"{name} would not be created", why).as_hook(
-                    hook.event
-                )
+                finding = Finding(self.code, name, f"{name} would not be created", why)
+                yield finding.as_hook(hook.event)
 
 
 def _fixes(target: CheckTarget, applied: Applied) -> tuple[Fix, ...]:
@@ -128,7 +126,5 @@ def _fixes(target: CheckTarget, applied: Applied) -> tuple[Fix, ...]:
 
     assert target.workload is not None
     owner = recorded_for(target, applied.before)
-    fixes = RefusalProblem(
-        target.workload, applied.after, applied.control_plane, None, owner
-    ).fixes()
-    return tuple(map(for_manifests, fixes.items[:2]))
+    problem = RefusalProblem(target.workload, applied.after, applied.control_plane, None, owner)
+    return tuple(map(for_manifests, problem.fixes().items[:2]))

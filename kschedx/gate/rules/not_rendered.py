@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.commands import check_output_of
+from kschedx.gate.delivery import MUST_BE_RENDERED
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.rules.rule import CheckContext, CheckRule
-from kschedx.gate.unchecked import MUST_BE_RENDERED
 
 
 class NotRendered(CheckRule):

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, ClassVar
 from kschedx.api.kueue import QUEUE_LABEL, LocalQueue
 from kschedx.api.record import Record
 from kschedx.gate.applied import Applied
+from kschedx.gate.delivery import UncheckedInput
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.new_pods import NewPods
 from kschedx.gate.next_rollout import NextRolloutProblem, next_rollout_problems
 from kschedx.gate.rollouts import RolloutProblem, Simulate, rollout_problems
-from kschedx.gate.unchecked import UncheckedInput
 from kschedx.gate.volcano_jobs import JobOutcome, schedule_new_jobs
 from kschedx.snapshot.kinds import KUEUE
 

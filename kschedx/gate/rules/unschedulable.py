@@ -1,8 +1,7 @@
 """The rule unschedulable: replicas that no node can take."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
-from kschedx.cluster.references import ObjectName
 from kschedx.explain.needs import NeedKind
 from kschedx.gate import suspects
 from kschedx.gate.applied import Applied
@@ -26,19 +25,17 @@ class Unschedulable(CheckRule):
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
         judged = context.kueue.judged if context.kueue else ()
-        yield from self._pending_pods(context.new_pods, judged)
+        rejected = (
+            p for p in context.new_pods.pending if p.rejected and p.target.shown not in judged
+        )
+        pending = (p for p in rejected if not p.first.blocked_by_volumes)
+        yield from context.new_pods.no_node_findings(self.code, pending)
         if context.kueue is not None:
             yield from context.kueue.without_nodes(self.code)
         yield from self._too_many_pods(context.new_pods)
         yield from self._pods_with_node_name(context.new_pods.applied)
         yield from self._pods_without_volume(context.new_pods.applied)
         yield from self._waiting_jobs(context.volcano_jobs)
-
-    def _pending_pods(self, new_pods: NewPods, judged: Collection[ObjectName]) -> Iterator[Finding]:
-        pending = (p for p in new_pods.pending if p.rejected and not p.first.blocked_by_volumes)
-        return new_pods.no_node_findings(
-            self.code, (p for p in pending if p.target.shown not in judged)
-        )
 
     def _too_many_pods(self, new_pods: NewPods) -> Iterator[Finding]:
         """Report workloads with more pods than the nodes could hold even if they were empty."""
