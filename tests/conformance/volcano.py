@@ -18,8 +18,8 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.plugin import CycleError
 from kschedx.schedulers.volcano.closing import Closing
 from kschedx.schedulers.volcano.configuration import KUBERNETES, parse_text
-from kschedx.schedulers.volcano.jobs import TaskStatus
-from kschedx.schedulers.volcano.queue_account import QueueAccount
+from kschedx.schedulers.volcano.jobs import HOLDING, TaskStatus
+from kschedx.schedulers.volcano.plugins.queues import QueueAccount
 from kschedx.schedulers.volcano.resources import Resources
 from kschedx.schedulers.volcano.scheduler import run
 from kschedx.schedulers.volcano.session import Session
@@ -102,6 +102,16 @@ def quantities(own: Resources) -> dict[str, str]:
     return {name: quantity(name, value) for name, value in own.items()}
 
 
+def held_by_queues(session: Session) -> dict[str, Resources]:
+    """What the scheduler writes to the status of each queue."""
+    held = {name: Resources() for name in session.queues}
+    for job in session.jobs.values():
+        for holding in HOLDING:
+            for task in job.by_status[holding].values():
+                held[job.queue].add(task.request)
+    return held
+
+
 def cut(text: str) -> str:
     return text.partition(CUT)[0]
 
@@ -142,7 +152,7 @@ def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[s
         return session.tasks[key].view.pod.status.nominated_node_name
 
     before = {o["metadata"]["name"]: o for o in objects if o["kind"] == "Queue"}
-    queues = {name: quantities(own) for name, own in closing.queues.items()}
+    queues = {name: quantities(own) for name, own in held_by_queues(session).items()}
     return {
         "by_chance": session.by_chance,
         "binds": session.binds,
@@ -184,7 +194,7 @@ def after(session: Session, closing: Closing, objects: list[Object]) -> list[Obj
         elif item["kind"] == "PodGroup" and key in closing.groups:
             item["status"] = msgspec.to_builtins(closing.groups[key])
         elif item["kind"] == "Queue":
-            status["allocated"] = quantities(closing.queues[meta["name"]])
+            status["allocated"] = quantities(held_by_queues(session)[meta["name"]])
         left.append(item)
     return left
 

@@ -1,5 +1,7 @@
 """The work list of an action: the queues to process, with their jobs and tasks."""
 
+from typing import Self
+
 from kschedx.api.volcano import Queue
 from kschedx.schedulers.volcano.heap import Heap
 from kschedx.schedulers.volcano.jobs import JobInfo, Task
@@ -18,6 +20,17 @@ class Agenda:
         """The tasks to process, by job key."""
         self._added = 0
         self._taken = 0
+
+    @classmethod
+    def of_starving(cls, session: Session) -> Self:
+        """Return the jobs that may evict other pods, with their tasks that wait for a node."""
+        agenda = cls(session)
+        for job in session.jobs.values():
+            if not session.skips(job):
+                agenda.add_queue(job.queue)
+                if session.job_starving(job):
+                    agenda.add_tasks(job, job.ungated())
+        return agenda
 
     def add_queue(self, name: str) -> None:
         if name not in self.jobs:

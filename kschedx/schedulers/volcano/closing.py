@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, field, replace
 from kschedx.api.volcano import PodGroupCondition, PodGroupStatus
 from kschedx.schedulers.volcano.jobs import (
     COMPLETED,
@@ -21,7 +21,6 @@ from kschedx.schedulers.volcano.jobs import (
     TaskStatus,
     TransactionContext,
 )
-from kschedx.schedulers.volcano.resources import Resources
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.wording import ReasonCache
 
@@ -44,8 +43,6 @@ class Closing(Record):
     groups: Mapping[str, PodGroupStatus] = field(default_factory=dict)
     pods: Mapping[str, UnschedulableCondition] = field(default_factory=dict)
     """The PodScheduled conditions that have changed, by pod key."""
-    queues: Mapping[str, Resources] = field(default_factory=dict)
-    """The resources allocated to the pods of each queue, by queue name."""
     events: tuple[tuple[str, str, str, str], ...] = ()
     """All events of the session, as (object, type, reason, message)."""
     messages: Mapping[str, str] = field(default_factory=dict)
@@ -77,16 +74,12 @@ def close(session: Session) -> Closing:
         for task in job.tasks.values():
             if task.status not in _REPORTED or task.gated:
                 continue
-            report = _report(task, errors, text)
+            report = _reason(task, errors)
+            report = replace(report, message=report.message or text)
             if _is_new(task, report):
                 pods[task.key] = report
                 events.append((f"Pod {task.key}", "Warning", "FailedScheduling", report.message))
-    held = {name: Resources() for name in session.queues}
-    for job in session.jobs.values():
-        for holding in HOLDING:
-            for task in job.by_status[holding].values():
-                held[job.queue].add(task.request)
-    return Closing(groups, pods, held, tuple(events), messages)
+    return Closing(groups, pods, tuple(events), messages)
 
 
 def _fit_error(job: JobInfo, errors: Mapping[str, str]) -> str:
@@ -124,11 +117,6 @@ def _reason(task: Task, errors: Mapping[str, str]) -> UnschedulableCondition:
     if now.status is TaskStatus.PENDING:
         return UnschedulableCondition(UNSCHEDULABLE, errors.get(task.uid, ""))
     return UnschedulableCondition(now.status.value, "")
-
-
-def _report(task: Task, errors: Mapping[str, str], of_job: str) -> UnschedulableCondition:
-    found = _reason(task, errors)
-    return found if found.message else UnschedulableCondition(found.reason, of_job, found.nominated)
 
 
 def _is_new(task: Task, report: UnschedulableCondition) -> bool:
@@ -172,12 +160,11 @@ def _group_status(job: JobInfo, condition: PodGroupCondition | None) -> PodGroup
             conditions[places[0]] = condition
         else:
             conditions.append(condition)
-    running = len(job.by_status[TaskStatus.RUNNING])
     unschedulable = condition is not None and condition.type == UNSCHEDULABLE
     return PodGroupStatus(
         phase=_phase(job, unschedulable=unschedulable),
         conditions=tuple(conditions),
-        running=running,
+        running=len(job.by_status[TaskStatus.RUNNING]),
         succeeded=len(job.by_status[TaskStatus.SUCCEEDED]),
         failed=len(job.by_status[TaskStatus.FAILED]),
     )
@@ -199,10 +186,4 @@ def _without_times(status: PodGroupStatus) -> PodGroupStatus:
         PodGroupCondition(type=own.type, status=own.status, reason=own.reason, message=own.message)
         for own in status.conditions
     )
-    return PodGroupStatus(
-        phase=status.phase,
-        conditions=conditions,
-        running=status.running,
-        succeeded=status.succeeded,
-        failed=status.failed,
-    )
+    return replace(status, conditions=conditions)

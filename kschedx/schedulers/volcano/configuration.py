@@ -6,7 +6,7 @@ wrong type gets its default, as it does upstream.
 """
 
 import enum
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any, Final
 
 from kschedx.api.core import ConfigMap
@@ -79,39 +79,24 @@ They only rank nodes, protect running pods, or apply to jobs with a topology.
 """
 
 
-class Arguments(Mapping[str, Any]):
+class Arguments(dict[str, Any]):
     """The arguments of a plugin or action, by name. A value of the wrong type counts as unset."""
 
-    def __init__(self, values: Mapping[str, Any] | None = None) -> None:
-        self._values = dict(values or {})
-
-    def __getitem__(self, key: str) -> Any:
-        return self._values[key]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._values)
-
-    def __len__(self) -> int:
-        return len(self._values)
-
-    def __repr__(self) -> str:
-        return f"Arguments({self._values!r})"
-
     def integer(self, key: str, default: int) -> int:
-        value = self._values.get(key)
+        value = self.get(key)
         return value if isinstance(value, int) and not isinstance(value, bool) else default
 
     def number(self, key: str, default: float) -> float:
-        value = self._values.get(key)
+        value = self.get(key)
         is_number = isinstance(value, int | float) and not isinstance(value, bool)
         return float(value) if is_number and value is not None else default
 
     def boolean(self, key: str, *, default: bool) -> bool:
-        value = _boolean(self._values.get(key))
+        value = _boolean(self.get(key))
         return default if value is None else value
 
     def text(self, key: str, default: str = "") -> str:
-        value = self._values.get(key)
+        value = self.get(key)
         return value if isinstance(value, str) else default
 
 

@@ -5,6 +5,7 @@ Differences: sub-jobs are not modelled.
 """
 
 import enum
+from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import Final
 
@@ -44,6 +45,7 @@ HOLDING: Final = frozenset(
     (TaskStatus.BOUND, TaskStatus.BINDING, TaskStatus.RUNNING, TaskStatus.ALLOCATED)
 )
 """The statuses in which a task's resources count as allocated. Upstream: AllocatedStatus."""
+READY: Final = (*HOLDING, TaskStatus.SUCCEEDED)
 SCHEDULED: Final = (TaskStatus.RUNNING, TaskStatus.BOUND, TaskStatus.FAILED, TaskStatus.SUCCEEDED)
 COMPLETED: Final = (TaskStatus.FAILED, TaskStatus.SUCCEEDED)
 EVICTABLE: Final = frozenset((TaskStatus.BOUND, TaskStatus.RUNNING))
@@ -159,7 +161,6 @@ class JobInfo:
         spec = group.spec
         self.group = group
         self.key = f"{group.namespace}/{group.name}"
-        self.uid = self.key
         self.queue = queue
         self.priority = priority
         self.min_available = spec.min_member
@@ -206,32 +207,17 @@ class JobInfo:
     def pending(self) -> list[Task]:
         return list(self.by_status[TaskStatus.PENDING].values())
 
+    def ungated(self) -> list[Task]:
+        return [task for task in self.pending() if not task.gated]
+
     @property
     def ready_count(self) -> int:
         """The number of tasks that are allocated, binding, bound, running or succeeded."""
-        return self.count(_READY)
-
-    @property
-    def waiting_count(self) -> int:
-        return len(self.by_status[TaskStatus.PIPELINED])
-
-    @property
-    def valid_count(self) -> int:
-        return self.count(_VALID)
+        return self.count(READY)
 
     @property
     def ready(self) -> bool:
         return self.ready_count + self.pending_best_effort >= self.min_available
-
-    @property
-    def pipelined(self) -> bool:
-        return (
-            self.waiting_count + self.ready_count + self.pending_best_effort >= self.min_available
-        )
-
-    @property
-    def starving(self) -> bool:
-        return self.waiting_count + self.ready_count < self.min_available
 
     @property
     def not_enqueued(self) -> bool:
@@ -268,16 +254,7 @@ class JobInfo:
         """
         if not self.role_min or self.min_available < self.role_total:
             return None
-        counts: dict[str, int] = {}
-        for status in statuses:
-            for task in self.by_status[status].values():
-                counts[task.role] = counts.get(task.role, 0) + 1
+        counts = Counter(t.role for status in statuses for t in self.by_status[status].values())
         if best_effort_too:
-            for task in self.by_status[TaskStatus.PENDING].values():
-                if task.best_effort:
-                    counts[task.role] = counts.get(task.role, 0) + 1
-        return next((r for r, least in self.role_min.items() if counts.get(r, 0) < least), None)
-
-
-_READY: Final = (*HOLDING, TaskStatus.SUCCEEDED)
-_VALID: Final = (*_READY, TaskStatus.PIPELINED, TaskStatus.PENDING)
+            counts.update(task.role for task in self.pending() if task.best_effort)
+        return next((role for role, least in self.role_min.items() if counts[role] < least), None)

@@ -4,6 +4,8 @@ Upstream: pkg/scheduler/api/node_info.go (v1.15).
 Differences: oversubscription is not modelled.
 """
 
+from collections.abc import Iterable
+
 from kschedx.cluster.node_view import NodeView
 from kschedx.schedulers.volcano.jobs import Task, TaskStatus
 from kschedx.schedulers.volcano.resources import TOLERANCE, Resources
@@ -72,6 +74,13 @@ class NodeInfo:
         free = self.idle.plus(self.releasing)
         free.sub(self.pipelined)
         return free
+
+    def fits_without(self, request: Resources, victims: Iterable[Task]) -> bool:
+        """Return whether the request fits once the victims and the terminating pods are gone."""
+        room = self.future_idle
+        for victim in victims:
+            room.add(victim.request)
+        return request.within(room)
 
     def lacks(self, request: Resources) -> list[str]:
         """Return the names of the resources that the node lacks for this request.

@@ -21,7 +21,7 @@ from kschedx.engine.causes.queues import (
 )
 from kschedx.schedulers.volcano.closing import Closing
 from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
-from kschedx.schedulers.volcano.queue_account import QueueAccount
+from kschedx.schedulers.volcano.plugins.queues import QueueAccount
 from kschedx.schedulers.volcano.resources import Resources, unit_amount
 from kschedx.schedulers.volcano.session import Session
 

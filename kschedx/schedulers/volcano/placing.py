@@ -112,14 +112,6 @@ def filter_with_resources(session: Session, task: Task, node: NodeInfo) -> tuple
     return (Verdict("allocate", (InsufficientResource(name, asked, total - free, total),)),)
 
 
-def filter_without_resources(session: Session, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
-    """Return the verdicts that reject the task on the node, without checking resources.
-
-    This filter is for tasks that request no resources.
-    """
-    return session.predicate(task, node)
-
-
 def filter_for_eviction(session: Session, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
     """Return why the task cannot run on the node even if pods were evicted from it.
 

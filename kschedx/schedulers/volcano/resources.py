@@ -131,13 +131,6 @@ class Resources:
         have = other.scalars
         return all(value < have.get(name, 0.0) + TOLERANCE for name, value in self.scalars.items())
 
-    def beyond(self, other: Resources) -> list[str]:
-        """Return the names of the resources whose amount exceeds that in `other`.
-
-        The names are in the order in which Volcano lists them.
-        """
-        return [name for name, value in self.items() if not value < other.get(name) + TOLERANCE]
-
     def lacking(self, limit: Resources, request: Resources) -> list[str]:
         """Return the names of the resources in which this object exceeds `limit`.
 

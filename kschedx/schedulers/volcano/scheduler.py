@@ -27,7 +27,6 @@ from kschedx.schedulers.volcano.actions.backfill import backfill
 from kschedx.schedulers.volcano.actions.enqueue import enqueue
 from kschedx.schedulers.volcano.actions.preempt import preempt
 from kschedx.schedulers.volcano.actions.reclaim import reclaim
-from kschedx.schedulers.volcano.actions.shuffle import shuffle
 from kschedx.schedulers.volcano.closing import Closing, close
 from kschedx.schedulers.volcano.configuration import KUBERNETES, VolcanoConfiguration
 from kschedx.schedulers.volcano.jobs import group_of
@@ -42,8 +41,8 @@ ACTIONS: Final[dict[str, Callable[[Session], None]]] = {
     "backfill": backfill,
     "preempt": preempt,
     "reclaim": reclaim,
-    "shuffle": shuffle,
 }
+"""The actions with an effect. Only plugins that are not replayed give shuffle pods to evict."""
 
 
 def run(session: Session) -> Closing:

@@ -21,12 +21,10 @@ from kschedx.schedulers.volcano.jobs import JobInfo, Task
 from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.plugin import SWITCHES, VolcanoPlugin, registers
 from kschedx.schedulers.volcano.plugins.admission import Overcommit, Sla
-from kschedx.schedulers.volcano.plugins.binpack import Binpack
-from kschedx.schedulers.volcano.plugins.capacity import Capacity
-from kschedx.schedulers.volcano.plugins.nodeorder import NodeOrder
 from kschedx.schedulers.volcano.plugins.order import Conformance, Drf, Gang, Priority
 from kschedx.schedulers.volcano.plugins.predicates import Predicates
-from kschedx.schedulers.volcano.plugins.proportion import Proportion
+from kschedx.schedulers.volcano.plugins.queues import Capacity, Proportion
+from kschedx.schedulers.volcano.plugins.scores import Binpack, NodeOrder
 from kschedx.schedulers.volcano.wording import FitErrors
 from kschedx.schedulers.volcano.world import SessionState
 
@@ -124,7 +122,7 @@ class Session(SessionState):
 
     def job_before(self, left: JobInfo, right: JobInfo) -> bool:
         order = self._first("job_order", left, right)
-        return order < 0 if order else (left.created, left.uid) < (right.created, right.uid)
+        return order < 0 if order else (left.created, left.key) < (right.created, right.key)
 
     def task_before(self, left: Task, right: Task) -> bool:
         order = self._first("task_order", left, right)

@@ -8,17 +8,9 @@ Differences: binding and evicting never fail.
 
 from __future__ import annotations
 
-import enum
-
-from kschedx.schedulers.volcano.jobs import Task, TaskStatus, TransactionContext
+from kschedx.schedulers.volcano.jobs import JobInfo, Task, TaskStatus, TransactionContext
 from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.session import Session
-
-
-class _Step(enum.Enum):
-    EVICT = enum.auto()
-    PIPELINE = enum.auto()
-    ALLOCATE = enum.auto()
 
 
 def set_status(session: Session, task: Task, status: TaskStatus, node: str | None = None) -> None:
@@ -54,12 +46,13 @@ class Statement:
 
     def __init__(self, session: Session) -> None:
         self.session = session
-        self._steps: list[tuple[_Step, Task, str, Task | None]] = []
+        self._steps: list[tuple[TaskStatus, Task, str, Task | None]] = []
+        """Each step as (the task's new status, task, reason of an eviction, task that it is for)."""
 
     def evict(self, task: Task, reason: str, for_task: Task | None = None) -> None:
         set_status(self.session, task, TaskStatus.RELEASING)
         self.session.notify_deallocated(task)
-        self._steps.append((_Step.EVICT, task, reason, for_task))
+        self._steps.append((TaskStatus.RELEASING, task, reason, for_task))
 
     def pipeline(self, task: Task, node: NodeInfo, *, evicted: bool) -> bool:
         """Reserve resources on the node for the task, to be used once terminating pods are gone.
@@ -67,19 +60,17 @@ class Statement:
         `evicted` tells whether those pods were evicted for this task. Returns False if a plugin
         fails.
         """
-        return self._place(task, node, TaskStatus.PIPELINED, _Step.PIPELINE, evicted=evicted)
+        return self._place(task, node, TaskStatus.PIPELINED, evicted=evicted)
 
     def allocate(self, task: Task, node: NodeInfo) -> bool:
         """Allocate idle resources of the node to the task. Returns False if a plugin fails."""
-        return self._place(task, node, TaskStatus.ALLOCATED, _Step.ALLOCATE, evicted=False)
+        return self._place(task, node, TaskStatus.ALLOCATED, evicted=False)
 
-    def _place(
-        self, task: Task, node: NodeInfo, status: TaskStatus, step: _Step, *, evicted: bool
-    ) -> bool:
+    def _place(self, task: Task, node: NodeInfo, status: TaskStatus, *, evicted: bool) -> bool:
         set_status(self.session, task, status, node.name)
         task.evicted = evicted
         if self.session.notify_allocated(task):
-            self._steps.append((step, task, "", None))
+            self._steps.append((status, task, "", None))
             return True
         release(self.session, task)
         return False
@@ -91,17 +82,24 @@ class Statement:
     def commit(self) -> None:
         for step, task, reason, for_task in self._steps:
             task.last = None
-            if step is _Step.EVICT:
+            if step is TaskStatus.RELEASING:
                 self.session.evict(task, reason, for_task)
-            elif step is _Step.ALLOCATE:
+            elif step is TaskStatus.ALLOCATED:
                 self.session.bind(task)
                 set_status(self.session, task, TaskStatus.BINDING)
         self._steps = []
 
+    def commit_if_pipelined(self, job: JobInfo) -> None:
+        """Keep the evictions only if they make room for enough of the job's tasks."""
+        if self.session.job_pipelined(job):
+            self.commit()
+        else:
+            self.discard()
+
     def discard(self) -> None:
         for step, task, _, _ in reversed(self._steps):
             task.last = TransactionContext(task.status, task.node, task.evicted)
-            if step is _Step.EVICT:
+            if step is TaskStatus.RELEASING:
                 set_status(self.session, task, TaskStatus.RUNNING)
                 self.session.notify_allocated(task)
             else:

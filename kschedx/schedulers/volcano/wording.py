@@ -18,21 +18,10 @@ from kschedx.schedulers.kube.wording import texts_of
 from kschedx.schedulers.volcano.configuration import KUBERNETES
 
 
-def reasons(trace: NodeTrace) -> list[str]:
-    """Return Volcano's messages for the rejections of a task on one node."""
-    return [text for verdict in trace.verdicts for text in _texts(verdict)]
-
-
 def _texts(verdict: Verdict) -> list[str]:
     if any(isinstance(cause, TooManyPods) for cause in verdict.causes):
         return ["node(s) pod number exceeded"]
     return texts_of(verdict, KUBERNETES)
-
-
-def pre_predicate_message(verdict: Verdict) -> str:
-    """Return Volcano's message for a task that is rejected before any node is checked."""
-    texts = ", ".join(texts_of(verdict, KUBERNETES))
-    return f"plugin {verdict.plugin} pre-predicates failed {texts}"
 
 
 def not_enqueued_message(cause: Cause) -> str:
@@ -58,7 +47,8 @@ class ReasonCache:
         texts = self._texts
         new = [trace for trace in traces if id(trace) not in texts]
         self._traces += new
-        texts.update({id(trace): reasons(trace) for trace in new})
+        for trace in new:
+            texts[id(trace)] = [text for verdict in trace.verdicts for text in _texts(verdict)]
         return Counter([text for trace in traces for text in texts[id(trace)]])
 
 
@@ -73,9 +63,11 @@ class FitErrors(Record):
     """The message for a task that is rejected on all nodes for the same reason; otherwise empty."""
 
     @classmethod
-    def everywhere(cls, nodes: Iterable[str], verdict: Verdict, text: str) -> Self:
+    def everywhere(cls, nodes: Iterable[str], verdict: Verdict) -> Self:
         """Create the errors for a task that is rejected before any node is evaluated."""
-        return cls({name: NodeTrace(name, (verdict,)) for name in nodes}, every=text)
+        texts = ", ".join(texts_of(verdict, KUBERNETES))
+        message = f"plugin {verdict.plugin} pre-predicates failed {texts}"
+        return cls({name: NodeTrace(name, (verdict,)) for name in nodes}, every=message)
 
     def text(self, cache: ReasonCache | None = None) -> str:
         cache = cache or ReasonCache()

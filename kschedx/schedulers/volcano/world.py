@@ -1,23 +1,133 @@
-"""The jobs, nodes and queues that one session reads and changes.
+"""The jobs, nodes and queues that one session reads and changes, and its caches of them.
 
-Upstream: pkg/scheduler/cache/cache.go Snapshot, framework/session.go openSession (v1.15).
+Upstream: pkg/scheduler/cache/cache.go Snapshot, framework/session.go openSession,
+plugins/util/k8s/snapshot.go, api/node_info.go (v1.15).
 Differences: none.
 """
 
-from collections.abc import Iterable, Sequence
-from typing import Final
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence, Set
+from typing import Any, Final, TypeVar
 
 from kschedx.api.pod import Pod
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.volcano import DEFAULT_QUEUE, VOLCANO, PodGroup, Queue
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.volcano.heap import Heap
 from kschedx.schedulers.volcano.jobs import JobInfo, Task, TaskStatus, group_of
-from kschedx.schedulers.volcano.live_cluster import SessionCluster
-from kschedx.schedulers.volcano.node_cache import SessionCache
 from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.resources import Resources
+
+
+class SessionCluster(ClusterView):
+    """The cluster as kube-scheduler's plugins see it, updated as pods are placed and evicted."""
+
+    def __init__(self, cluster: ClusterView) -> None:
+        by_namespace = {
+            namespace: dict(cluster.pods_in_namespace(namespace))
+            for namespace in cluster.namespaces_with_pods
+        }
+        nodes = dict(cluster.nodes)
+        super().__init__(cluster.snapshot, cluster.accounting, nodes, {}, by_namespace)
+        self._spread = by_namespace
+        # The lists of nodes whose pods have inter-pod terms are made once, when a session opens.
+        self._affinity = tuple(node.name for node in cluster.affinity_nodes)
+        self._anti = tuple(node.name for node in cluster.required_anti_affinity_nodes)
+        self._list_nodes()
+
+    def _list_nodes(self) -> None:
+        own = self.__dict__
+        own["affinity_nodes"] = tuple(self.nodes[name] for name in self._affinity)
+        own["required_anti_affinity_nodes"] = tuple(self.nodes[name] for name in self._anti)
+        own.pop("required_anti_affinities", None)
+
+    def place(self, pod: PodView, node: str) -> None:
+        self._change(self.nodes[node].with_pod(pod), pod)
+
+    def restore(self, pod: PodView, node: str) -> None:
+        if all(other.key != pod.key for other in self.nodes[node].pods):
+            self.place(pod, node)
+
+    def remove(self, pod: PodView, node: str) -> None:
+        self._change(self.nodes[node].without((pod,)), pod)
+
+    def _change(self, view: NodeView, pod: PodView) -> None:
+        self.nodes[view.name] = view
+        self.__dict__.pop("index", None)
+        mine = tuple(other for other in view.pods if other.namespace == pod.namespace)
+        on_nodes = self._spread.setdefault(pod.namespace, {})
+        if mine:
+            on_nodes[view.name] = mine
+        else:
+            on_nodes.pop(view.name, None)
+            if not on_nodes:
+                del self._spread[pod.namespace]
+        if view.name in self._affinity:
+            self._list_nodes()
+
+
+T = TypeVar("T")
+
+
+class SessionCache:
+    """A cache of per-node results, each valid until the pods on its node change."""
+
+    def __init__(self, nodes: Mapping[str, NodeInfo]) -> None:
+        self._nodes = nodes
+        self._changes: list[NodeInfo] = []
+        """A log of the nodes whose pods have changed, in order."""
+        self._positions: dict[Hashable, int] = {}
+        """The length of the log when the results of each cache key were last updated."""
+        self._answers: dict[Hashable, dict[str, Any]] = defaultdict(dict)
+        self._groups: dict[Hashable, dict[float, set[str]]] = defaultdict(dict)
+
+    def invalidate(self, node: NodeInfo) -> None:
+        self._changes.append(node)
+
+    def _outdated(self, question: Hashable) -> Iterator[NodeInfo]:
+        """Yield the nodes that have no valid result under this cache key."""
+        then = self._positions.get(question)
+        yield from self._nodes.values() if then is None else dict.fromkeys(self._changes[then:])
+        self._positions[question] = len(self._changes)
+
+    def of_each_node(
+        self, question: Hashable, ask: Callable[[NodeInfo], T | None]
+    ) -> Mapping[str, T]:
+        """Return the results of `ask(node)` that are not None, by node name, in any order.
+
+        Results are cached under the key `question`, and recomputed only for nodes whose pods have
+        changed. Calls with the same key must therefore pass equivalent functions.
+        """
+        answers = self._answers[question]
+        for node in self._outdated(question):
+            answer = ask(node)
+            if answer is None:
+                answers.pop(node.name, None)
+            else:
+                answers[node.name] = answer
+        return answers
+
+    def by_score(
+        self, question: Hashable, ask: Callable[[NodeInfo], float | None]
+    ) -> Mapping[float, Set[str]]:
+        """Return the names of the nodes, grouped by the result of `ask(node)` unless it is None.
+
+        Results are cached as in `of_each_node`.
+        """
+        scores, groups = self._answers[question], self._groups[question]
+        for node in self._outdated(question):
+            old, new = scores.get(node.name), ask(node)
+            if old is not None:
+                groups[old].remove(node.name)
+                if not groups[old]:
+                    del groups[old]
+            scores[node.name] = new
+            if new is not None:
+                groups.setdefault(new, set()).add(node.name)
+        return groups
+
 
 OPEN: Final = "Open"
 

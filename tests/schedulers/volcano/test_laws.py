@@ -12,11 +12,11 @@ from hypothesis import strategies as st
 from kschedx.api.quantity import PODS
 from kschedx.schedulers.volcano.configuration import parse_text
 from kschedx.schedulers.volcano.jobs import HOLDING
-from kschedx.schedulers.volcano.node_cache import SessionCache
 from kschedx.schedulers.volcano.nodes import NodeInfo
-from kschedx.schedulers.volcano.resources import Resources
+from kschedx.schedulers.volcano.resources import TOLERANCE, Resources
 from kschedx.schedulers.volcano.scheduler import run
 from kschedx.schedulers.volcano.session import Session
+from kschedx.schedulers.volcano.world import SessionCache
 from tests.conformance.volcano import Object, cluster_of
 from tests.conftest import conditional_law
 from tests.schedulers.volcano.objects import gang, node, queue
@@ -90,7 +90,8 @@ def test_no_node_is_overcommitted(objects: list[Object], shares: str) -> None:
     session = played(objects, shares)
 
     for host in session.nodes.values():
-        assert host.used.beyond(host.allocatable) in ([], [PODS])
+        for name, used in host.used.items():
+            assert name == PODS or used < host.allocatable.get(name) + TOLERANCE
         # Neither pods that leave count, nor those whose eviction was undone: so it was measured.
         assert len(session.kube.nodes[host.name].pods) <= host.max_tasks
 

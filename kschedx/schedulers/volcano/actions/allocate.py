@@ -6,7 +6,7 @@ Differences: network topologies and sub-jobs are not modelled.
 
 from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.heap import Heap
-from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
+from kschedx.schedulers.volcano.jobs import READY, JobInfo, Task, TaskStatus
 from kschedx.schedulers.volcano.nodes import NodeInfo
 from kschedx.schedulers.volcano.placing import (
     NodeSearch,
@@ -16,7 +16,7 @@ from kschedx.schedulers.volcano.placing import (
 )
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.statement import Statement
-from kschedx.schedulers.volcano.wording import FitErrors, pre_predicate_message
+from kschedx.schedulers.volcano.wording import FitErrors
 
 
 def allocate(session: Session) -> None:
@@ -106,7 +106,7 @@ def _try_task(
     """Place the task on a node, or return why it fits none. Its nominated node is tried first."""
     rejection = session.pre_predicate(task)
     if rejection is not None:
-        return FitErrors.everywhere(session.nodes, rejection, pre_predicate_message(rejection))
+        return FitErrors.everywhere(session.nodes, rejection)
     nominated = session.nodes.get(task.view.pod.status.nominated_node_name)
     if nominated is not None and not nominated.lacks(task.request):
         found, _ = search.find_nodes(task, [nominated])
@@ -152,11 +152,7 @@ def _need_continue(job: JobInfo, errors: dict[str, FitErrors]) -> bool:
         least = job.role_min.get(role, 0)
         done = sum(
             task.role == role
-            and (
-                task.status in HOLDING
-                or task.status is TaskStatus.SUCCEEDED
-                or (task.status is TaskStatus.PENDING and task.best_effort)
-            )
+            and (task.status in READY or (task.status is TaskStatus.PENDING and task.best_effort))
             for task in job.tasks.values()
         )
         if least > 0 and done < least:

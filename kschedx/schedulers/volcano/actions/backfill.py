@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from kschedx.engine.plugin import CycleError
 from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.jobs import Task, TaskStatus
-from kschedx.schedulers.volcano.placing import NodeSearch, best_node, filter_without_resources
+from kschedx.schedulers.volcano.placing import NodeSearch, best_node
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.statement import release, set_status
-from kschedx.schedulers.volcano.wording import FitErrors, pre_predicate_message
+from kschedx.schedulers.volcano.wording import FitErrors
 
 
 def backfill(session: Session) -> None:
@@ -20,7 +20,7 @@ def backfill(session: Session) -> None:
 
     It checks neither the queue's share of the cluster nor the node's free resources.
     """
-    search = NodeSearch(session, filter_without_resources)
+    search = NodeSearch(session, Session.predicate)
     for task in list(_tasks(session)):
         job = task.job
         if job is None:
@@ -28,8 +28,7 @@ def backfill(session: Session) -> None:
         errors = session.fit_errors.setdefault(job.key, {})
         rejection = session.pre_predicate(task)
         if rejection is not None:
-            text = pre_predicate_message(rejection)
-            errors[task.uid] = FitErrors.everywhere(session.nodes, rejection, text)
+            errors[task.uid] = FitErrors.everywhere(session.nodes, rejection)
             continue
         nodes, traces = search.find_nodes(task, list(session.nodes.values()))
         if not nodes:

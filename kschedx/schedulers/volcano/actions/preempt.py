@@ -1,16 +1,24 @@
 """The preempt action, in which starving jobs evict pods of jobs in the same queue.
 
-Upstream: pkg/scheduler/actions/preempt/preempt.go (v1.15).
-Differences: network topologies and sub-jobs are not modelled.
+With enableTopologyAwarePreemption, it does dry runs like kube-scheduler.
+
+Upstream: pkg/scheduler/actions/preempt/preempt.go, with topologyAwarePreempt (v1.15).
+Differences: network topologies and sub-jobs are not modelled. The dry runs begin at the first node;
+upstream may begin at any node. A dry run checks all predicates; upstream checks only pod affinity
+and devices. If the queue has no room for the task even after all victims are evicted, the dry run
+fails; upstream evicts them anyway.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Final
 
-from kschedx.schedulers.volcano.actions.preempt_dry_run import ENABLED, preempt_by_dry_run
+from kschedx.engine.attempt import Candidate
+from kschedx.engine.candidates import with_rank
+from kschedx.schedulers.kube.preemption import CRITERIA
 from kschedx.schedulers.volcano.agenda import Agenda
+from kschedx.schedulers.volcano.configuration import Arguments
 from kschedx.schedulers.volcano.heap import Heap
 from kschedx.schedulers.volcano.jobs import EVICTABLE, JobInfo, Task, TaskStatus
 from kschedx.schedulers.volcano.nodes import NodeInfo
@@ -33,47 +41,34 @@ def preempt(session: Session) -> None:
     A task that evicts others only reserves the freed resources (it is "pipelined"). It is bound
     later, after its victims have terminated.
     """
-    agenda = Agenda(session)
-    starving: dict[str, list[JobInfo]] = {}
-    for job in session.jobs.values():
-        if session.skips(job):
-            continue
-        agenda.add_queue(job.queue)
-        if session.job_starving(job):
-            agenda.add_tasks(job, _waiting(job))
-            starving.setdefault(job.queue, []).append(job)
+    agenda = Agenda.of_starving(session)
+    starving = [session.jobs[key] for key in agenda.tasks]
     search = NodeSearch(session, filter_for_eviction)
     while agenda.queues:
         queue = agenda.queues.pop()
         while agenda.jobs[queue.name]:
             job = agenda.next_job(queue.name)
             _preempt_others(session, search, job, agenda.tasks[job.key])
-        for job in starving.get(queue.name, ()):
-            _preempt_within_job(session, search, job)
+        for job in starving:
+            if job.queue == queue.name:
+                _preempt_within_job(session, search, job)
 
 
 def _preempt_others(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Task]) -> None:
     statement = Statement(session)
     while session.job_starving(job) and tasks:
         _preempt(session, search, statement, tasks.pop(), within_job=False)
-    if session.job_pipelined(job):
-        statement.commit()
-    else:
-        statement.discard()
+    statement.commit_if_pipelined(job)
 
 
 def _preempt_within_job(session: Session, search: NodeSearch, job: JobInfo) -> None:
-    tasks = Heap(session.task_before, _waiting(job))
+    tasks = Heap(session.task_before, job.ungated())
     while tasks:
         statement = Statement(session)
         if not _preempt(session, search, statement, tasks.pop(), within_job=True):
             statement.discard()
             break
         statement.commit()
-
-
-def _waiting(job: JobInfo) -> list[Task]:
-    return [task for task in job.pending() if not task.gated]
 
 
 def may_evict(preemptor: Task, victim: Task, *, within_job: bool) -> bool:
@@ -112,8 +107,9 @@ def _preempt(
         pool = [own for own in node.tasks.values() if may_evict(task, own, within_job=within_job)]
         return session.victims("preemptable", task, pool)
 
-    if session.configuration.arguments_of(REASON).boolean(ENABLED, default=False):
-        return preempt_by_dry_run(statement, task, nodes, candidates, REASON)
+    arguments = session.configuration.arguments_of(REASON)
+    if arguments.boolean("enableTopologyAwarePreemption", default=False):
+        return _preempt_by_dry_run(statement, task, nodes, candidates)
     return any(
         _preempt_on(session, statement, task, node, candidates(node))
         for node in by_score(session, task, nodes, _candidate_node_test(session, task))
@@ -147,10 +143,7 @@ def _preempt_on(
 ) -> bool:
     if not victims and node.lacks(task.request):
         return False
-    room = node.future_idle
-    for victim in victims:
-        room.add(victim.request)
-    if not task.request.within(room):
+    if not node.fits_without(task.request, victims):
         return False
 
     def fits() -> bool:
@@ -201,3 +194,99 @@ def _leaves_for(task: Task, other: Task) -> bool:
     return (
         target is not None and target.status == "True" and target.reason == "PreemptionByScheduler"
     )
+
+
+def _preempt_by_dry_run(
+    statement: Statement,
+    task: Task,
+    nodes: Sequence[NodeInfo],
+    candidates: Callable[[NodeInfo], list[Task]],
+) -> bool:
+    """Evict pods to make room for the task, and return whether that succeeded.
+
+    The node with the least disruptive evictions is chosen, and the freed resources are reserved for
+    the task. `candidates` returns the tasks that may be evicted from a node.
+    """
+    session = statement.session
+    wanted = _candidates_sought(len(nodes), session.configuration.arguments_of(REASON))
+    found: list[tuple[NodeInfo, list[Task]]] = []
+    for node in nodes:
+        victims = _victims_on(session, task, node, candidates(node))
+        if victims:
+            found.append((node, victims))
+        if len(found) >= wanted:
+            break
+    if not found:
+        return False
+    node, victims = max(found, key=lambda candidate: _rank(*candidate))
+    for victim in victims:
+        statement.evict(victim, REASON, task)
+    evicted = any(not victim.request.empty for victim in victims)
+    return statement.pipeline(task, node, evicted=evicted)
+
+
+def _candidates_sought(nodes: int, arguments: Arguments) -> int:
+    share = nodes * arguments.integer("minCandidateNodesPercentage", 10) // 100
+    least = arguments.integer("minCandidateNodesAbsolute", 1)
+    return min(max(share, least), arguments.integer("maxCandidateNodesAbsolute", 100))
+
+
+def _victims_on(
+    session: Session, task: Task, node: NodeInfo, victims: Sequence[Task]
+) -> list[Task]:
+    """Return the victims that must be evicted for the task to fit the node.
+
+    The most important victim comes first. The list is empty if the task fits without evictions, or
+    if it does not fit even after all victims are evicted.
+    """
+    heap = session.victims_in_order(task, victims)
+    # Evictions change the order of jobs, which upstream's dry run does not.
+    ordered = [heap.pop() for _ in victims]
+    away = {}
+    possible = False
+    for victim in ordered:
+        away[victim.uid] = Statement(session)
+        away[victim.uid].evict(victim, REASON)
+        if possible := _fits(session, task, node):
+            break
+
+    def back(victim: Task) -> None:
+        last = victim.last
+        away.pop(victim.uid).discard()
+        victim.last = last
+        session.kube.restore(victim.view, node.name)
+
+    needed = []
+    for victim in reversed(ordered[: len(away)]):
+        if not possible:
+            back(victim)
+            continue
+        trial = away[victim.uid]
+        back(victim)
+        if not _fits(session, task, node):
+            away[victim.uid] = trial
+            trial.evict(victim, REASON)
+            needed.append(victim)
+    for victim in needed:
+        back(victim)
+    return needed
+
+
+def _fits(session: Session, task: Task, node: NodeInfo) -> bool:
+    return (
+        task.job is not None
+        and session.allocatable(session.queues[task.job.queue], task) is None
+        and not node.lacks(task.request)
+        and session.pre_predicate(task) is None
+        and not session.predicate(task, node)
+    )
+
+
+def _rank(node: NodeInfo, victims: Sequence[Task]) -> tuple[float, ...]:
+    """Return a sort key for choosing the node to preempt on. The highest key is best.
+
+    Volcano uses the criteria of kube-scheduler's pickOneNodeForPreemption, except that it ignores
+    PodDisruptionBudgets.
+    """
+    views = tuple(victim.view for victim in victims)
+    return with_rank(Candidate(node.name, views, violations=0), CRITERIA).rank

@@ -23,13 +23,7 @@ def reclaim(session: Session) -> None:
     A task that evicts others only reserves the freed resources (it is "pipelined"). It is bound
     later, after its victims have terminated.
     """
-    agenda = Agenda(session)
-    for job in session.jobs.values():
-        if session.skips(job):
-            continue
-        agenda.add_queue(job.queue)
-        if session.job_starving(job):
-            agenda.add_tasks(job, [task for task in job.pending() if not task.gated])
+    agenda = Agenda.of_starving(session)
     search = NodeSearch(session, filter_for_eviction)
     while agenda.queues:
         queue = agenda.queues.pop()
@@ -50,11 +44,11 @@ def _reclaim(session: Session, search: NodeSearch, job: JobInfo, tasks: Heap[Tas
             and session.preemptive(queue, task) is None
             and session.pre_predicate(task) is None
         ):
-            _reclaim_for(session, search, statement, task)
-    if session.job_pipelined(job):
-        statement.commit()
-    else:
-        statement.discard()
+            nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
+            for node in nodes:
+                if _reclaim_on(session, statement, task, node):
+                    break
+    statement.commit_if_pipelined(job)
 
 
 def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:
@@ -74,24 +68,14 @@ def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:
     )
 
 
-def _reclaim_for(session: Session, search: NodeSearch, statement: Statement, task: Task) -> None:
-    nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
-    for node in nodes:
-        if _reclaim_on(session, statement, task, node):
-            return
-
-
 def _reclaim_on(session: Session, statement: Statement, task: Task, node: NodeInfo) -> bool:
     pool = [own for own in node.tasks.values() if may_evict(session, task, own)]
     if not pool:
         return False
     victims = session.victims("reclaimable", task, pool)
-    room = node.future_idle
-    available = room.copy()
-    for victim in victims:
-        room.add(victim.request)
-    if not task.request.within(room):
+    if not node.fits_without(task.request, victims):
         return False
+    available = node.future_idle
     trial = Statement(session)
     evicted = False
     heap = session.victims_in_order(task, victims)

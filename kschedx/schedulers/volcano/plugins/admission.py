@@ -4,16 +4,18 @@ Upstream: pkg/scheduler/plugins/overcommit/overcommit.go, sla/sla.go (v1.15).
 Differences: none.
 """
 
+from datetime import datetime
 from typing import ClassVar, Final
 
+from kschedx.api.lazy_regex import lazy_compile
+from kschedx.api.plugin_args import seconds
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import ClusterOvercommitted
 from kschedx.schedulers.volcano.configuration import Arguments
 from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo
 from kschedx.schedulers.volcano.plugin import VolcanoPlugin
-from kschedx.schedulers.volcano.queue_account import shortages
+from kschedx.schedulers.volcano.plugins.queues import shortages
 from kschedx.schedulers.volcano.resources import Resources
-from kschedx.schedulers.volcano.times import go_duration, seconds_of
 from kschedx.schedulers.volcano.world import SessionState
 
 _DEFAULT_FACTOR: Final = 1.2
@@ -59,6 +61,8 @@ WAITING_TIME: Final = "sla-waiting-time"
 It is used both as a plugin argument and as a PodGroup annotation.
 """
 
+_DURATION: Final = lazy_compile(r"(([0-9]+(\.[0-9]*)?|\.[0-9]+)(ns|us|µs|ms|s|m|h))+")
+
 
 class Sla(VolcanoPlugin):
     """The plugin that orders jobs by deadline and admits those that have waited too long."""
@@ -67,14 +71,14 @@ class Sla(VolcanoPlugin):
 
     def __init__(self, arguments: Arguments, world: SessionState) -> None:
         super().__init__(arguments, world)
-        self._common = go_duration(arguments.text(WAITING_TIME))
-        self._now = seconds_of(world.cluster.snapshot.taken_at)
+        self._common = _go_duration(arguments.text(WAITING_TIME))
+        self._now = _seconds_of(world.cluster.snapshot.taken_at)
 
     def _due(self, job: JobInfo) -> float | None:
         """Return the time at which the job's waiting time runs out, or None if it has no limit."""
-        own = go_duration(job.group.metadata.annotations.get(WAITING_TIME, ""))
+        own = _go_duration(job.group.metadata.annotations.get(WAITING_TIME, ""))
         limit = own if own is not None else self._common
-        return None if limit is None else (seconds_of(job.created) or 0.0) + limit
+        return None if limit is None else (_seconds_of(job.created) or 0.0) + limit
 
     def job_order(self, left: JobInfo, right: JobInfo) -> float:
         one, other = self._due(left), self._due(right)
@@ -91,3 +95,16 @@ class Sla(VolcanoPlugin):
 
     def job_pipelined(self, job: JobInfo) -> bool | None:
         return self._waited(job) or None
+
+
+def _go_duration(text: str) -> float | None:
+    """Convert a Go duration such as "1h30m" to seconds. Returns None if it is invalid or 0."""
+    return (seconds(text) or None) if _DURATION.fullmatch(text) else None
+
+
+def _seconds_of(moment: str | None) -> float | None:
+    """Convert a timestamp such as "2026-01-01T00:00:00Z" to seconds, or None if invalid."""
+    try:
+        return datetime.fromisoformat(moment).timestamp() if moment else None
+    except ValueError:
+        return None

@@ -11,7 +11,7 @@ from kschedx.api.scheduling import SYSTEM_PRIORITIES
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import TooFewPods
 from kschedx.schedulers.volcano.configuration import Arguments
-from kschedx.schedulers.volcano.jobs import HOLDING, JobInfo, Task, TaskStatus
+from kschedx.schedulers.volcano.jobs import READY, JobInfo, Task, TaskStatus
 from kschedx.schedulers.volcano.plugin import VolcanoPlugin
 from kschedx.schedulers.volcano.resources import Resources, largest_share
 from kschedx.schedulers.volcano.world import SessionState
@@ -38,11 +38,11 @@ class Priority(VolcanoPlugin):
         return other.priority < own.priority
 
     def job_starving(self, job: JobInfo) -> bool:
-        return job.ready_count + job.waiting_count < len(job.tasks)
+        return job.count(_PLANNED) < len(job.tasks)
 
 
-_DONE: Final = (*HOLDING, TaskStatus.SUCCEEDED)
-_PLANNED: Final = (*_DONE, TaskStatus.PIPELINED)
+_PLANNED: Final = (*READY, TaskStatus.PIPELINED)
+_VALID: Final = (*_PLANNED, TaskStatus.PENDING)
 
 
 class Gang(VolcanoPlugin):
@@ -51,25 +51,25 @@ class Gang(VolcanoPlugin):
     name: ClassVar[str] = "gang"
 
     def job_valid(self, job: JobInfo) -> Cause | None:
-        role = job.lacking_role((*_PLANNED, TaskStatus.PENDING))
+        role = job.lacking_role(_VALID)
         if role is not None:
             pods = sum(task.role == role for task in job.tasks.values())
             return TooFewPods(pods, job.role_min[role], role)
-        if job.valid_count < job.min_available:
-            return TooFewPods(job.valid_count, job.min_available)
-        return None
+        valid = job.count(_VALID)
+        return TooFewPods(valid, job.min_available) if valid < job.min_available else None
 
     def job_order(self, left: JobInfo, right: JobInfo) -> float:
         return left.ready - right.ready
 
     def job_ready(self, job: JobInfo) -> bool:
-        return job.ready and job.lacking_role(_DONE, best_effort_too=True) is None
+        return job.ready and job.lacking_role(READY, best_effort_too=True) is None
 
     def job_pipelined(self, job: JobInfo) -> bool:
-        return job.pipelined and job.lacking_role(_PLANNED, best_effort_too=True) is None
+        enough = job.count(_PLANNED) + job.pending_best_effort >= job.min_available
+        return enough and job.lacking_role(_PLANNED, best_effort_too=True) is None
 
     def job_starving(self, job: JobInfo) -> bool:
-        return job.starving
+        return job.count(_PLANNED) < job.min_available
 
     def preemptable(self, preemptor: Task, candidates: Sequence[Task]) -> list[Task]:
         """Return the candidates that can be evicted while their jobs keep enough pods."""

@@ -1,6 +1,7 @@
-"""nodeorder: kube-scheduler's score plugins, with Volcano's own weights.
+"""The plugins that score nodes: nodeorder, with kube-scheduler's score plugins, and binpack.
 
-Upstream: pkg/scheduler/plugins/nodeorder/nodeorder.go (v1.15), with the scores of Kubernetes 1.36.
+Upstream: pkg/scheduler/plugins/nodeorder/nodeorder.go, binpack/binpack.go (v1.15), with the scores
+of Kubernetes 1.36.
 Differences: none.
 """
 
@@ -10,6 +11,7 @@ from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 from kschedx.api.node import PREFER_NO_SCHEDULE
+from kschedx.api.quantity import CPU, MEMORY
 from kschedx.engine.plugin import MAX_NODE_SCORE, CycleError, ScorePlugin
 from kschedx.schedulers.kube.plugins.image_locality import ImageLocality, images_of
 from kschedx.schedulers.kube.plugins.inter_pod_affinity.plugin import InterPodAffinity
@@ -54,7 +56,7 @@ _BATCH_SCORES: Final[_Scores] = (
 
 
 class NodeOrder(VolcanoPlugin):
-    """The plugin that scores nodes with kube-scheduler's score plugins."""
+    """The plugin that scores nodes with kube-scheduler's score plugins and its own weights."""
 
     name: ClassVar[str] = "nodeorder"
 
@@ -136,3 +138,37 @@ class NodeOrder(VolcanoPlugin):
             for name, score in plugin.normalize(state, raw).items():
                 total[name] += score * weight
         return total
+
+
+class Binpack(VolcanoPlugin):
+    """The plugin that prefers the nodes that would be fullest after placing the task."""
+
+    name: ClassVar[str] = "binpack"
+
+    def __init__(self, arguments: Arguments, world: SessionState) -> None:
+        super().__init__(arguments, world)
+        self._weight = arguments.integer("binpack.weight", 1)
+        named = (part.strip() for part in arguments.text("binpack.resources").split(","))
+        keys = {name: f"binpack.resources.{name}" for name in named if name}
+        keys |= {CPU: "binpack.cpu", MEMORY: "binpack.memory"}
+        weights = {name: arguments.integer(key, 1) for name, key in keys.items()}
+        self._weights = {name: own if own >= 0 else 1 for name, own in weights.items()}
+
+    def shape(self, task: Task) -> Hashable | None:
+        return ()
+
+    def node_order(self, task: Task, node: NodeInfo) -> float:
+        score, weights = 0.0, 0
+        for name, asked in task.request.items():
+            weight = self._weights.get(name)
+            if not asked or weight is None:
+                continue
+            weights += weight
+            capacity = node.allocatable.get(name)
+            if capacity == 0 or weight == 0:
+                continue
+            then = node.used.get(name) + asked
+            if then > capacity:
+                return 0.0
+            score += then * weight / capacity
+        return score / weights * MAX_NODE_SCORE * self._weight if weights else 0.0
