@@ -1,6 +1,6 @@
 """The result of one scheduling cycle for one pod: filter verdicts, scores and preemption."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cached_property
 from typing import Final
 
@@ -211,3 +211,47 @@ class Attempt(Record, dict=True):
         if self.prefilter is not None:
             return self.prefilter.outcome
         return min((g.example.outcome for g in self.grouped.alike), default=Outcome.UNRESOLVABLE)
+
+
+class Scores(Mapping[str, NodeScore]):
+    """Scores by node name. Details are built on demand, as most cycles need only the totals."""
+
+    def __init__(
+        self,
+        nodes: Iterable[str],
+        weighted: Mapping[str, Mapping[str, int]],
+        raw: Mapping[str, Mapping[str, int]],
+    ) -> None:
+        """Store the scores. `weighted` and `raw` map a plugin name to its score for each node."""
+        self._nodes = dict.fromkeys(nodes)
+        self._weighted = weighted
+        self._raw = raw
+
+    def __getitem__(self, node: str) -> NodeScore:
+        if node not in self._nodes:
+            raise KeyError(node)
+        weighted, raw = (
+            {plugin: scores[node] for plugin, scores in by_plugin.items()}
+            for by_plugin in (self._weighted, self._raw)
+        )
+        return NodeScore(node, weighted, raw)
+
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._nodes)
+
+    def __len__(self) -> int:
+        return len(self._nodes)
+
+    @property
+    def totals(self) -> list[int]:
+        if not self._weighted:
+            return [0] * len(self)
+        columns = (map(scores.__getitem__, self._nodes) for scores in self._weighted.values())
+        return list(map(sum, zip(*columns, strict=True)))
+
+
+def top_scorers(scores: Scores) -> tuple[str, ...]:
+    """Return the sorted names of the nodes with the highest total score."""
+    totals = scores.totals
+    best = max(totals, default=0)
+    return tuple(sorted(name for name, total in zip(scores, totals, strict=True) if total == best))

@@ -18,7 +18,7 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.engine.traces import NodeTrace
 from kschedx.schedulers.legacy.cycle import LegacyScheduler, score_nodes
-from kschedx.schedulers.legacy.priorities.registry import OPTIONAL_PRIORITIES
+from kschedx.schedulers.legacy.policy import OPTIONAL_PRIORITIES
 from kschedx.schedulers.legacy.wording import texts_of
 from tests.conformance.replay import Case
 from tests.loading import snapshot_from_objects

@@ -13,8 +13,7 @@ from kschedx.cluster.clock import format_time
 from kschedx.engine.queue import Seconds
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.factory import ENGINES, release_of
-from kschedx.schedulers.legacy.predicates.registry import PREDICATES
-from kschedx.schedulers.legacy.priorities.registry import DEFAULT_PRIORITIES, OPTIONAL_PRIORITIES
+from kschedx.schedulers.legacy.policy import DEFAULT_PRIORITIES, OPTIONAL_PRIORITIES, PREDICATES
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import explore
 from kschedx.simulate.scenarios.rollout.change import with_restart_annotation

@@ -75,16 +75,15 @@ class TooFewDevices(Cause):
     def _has_several_requests(self) -> bool:
         return len(best_alternatives(self.requests)) > 1
 
-    def describe_on(self, nodes: str, has: str = "has") -> str:
+    def describe_on(self, nodes: str) -> str:
         """Describe the devices on a node, such as "n1 has 2 devices, all in use by prod/a".
 
-        `nodes` is the subject of the sentence, such as "n1", and `has` is its verb. Return "" if no
-        details about the devices were computed.
+        `nodes` is the subject, such as "n1". Return "" if no details were computed.
         """
         detail = self.detail()
         if not detail:
             return ""
-        return f"on {nodes} {detail}" if self._has_several_requests else f"{nodes} {has} {detail}"
+        return f"on {nodes} {detail}" if self._has_several_requests else f"{nodes} has {detail}"
 
     def detail(self) -> str:
         parts = [

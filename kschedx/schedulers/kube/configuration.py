@@ -14,8 +14,13 @@ from kschedx.api.record import Record, field
 from kschedx.api.similar import closest_names
 from kschedx.api.words import agree
 from kschedx.ecosystem.schedulers import KubeBased
-from kschedx.schedulers.shared.configuration import UnreadableError, as_list, as_mapping, as_name
-from kschedx.schedulers.shared.extender import Extender
+from kschedx.schedulers.shared.configuration import (
+    Extender,
+    UnreadableError,
+    as_list,
+    as_mapping,
+    as_name,
+)
 
 API_VERSION: Final = "kubescheduler.config.k8s.io/v1"
 KIND: Final = "KubeSchedulerConfiguration"

@@ -14,7 +14,7 @@ from kschedx.api.release import Release
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Attempt, Preemption
+from kschedx.engine.attempt import Attempt, Preemption, top_scorers
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.never_tried import SchedulerNotServed
 from kschedx.engine.causes.placement import NodesNotSatisfying
@@ -34,7 +34,7 @@ from kschedx.schedulers.kube.filtering import Filters, assume_resolved
 from kschedx.schedulers.kube.preemption import post_filter_message, preempt
 from kschedx.schedulers.kube.profile import Profile, assumed_profile, build_profile
 from kschedx.schedulers.kube.queue import SchedulingQueue
-from kschedx.schedulers.kube.scoring import nodes_sought, score_nodes, top_scorers
+from kschedx.schedulers.kube.scoring import nodes_sought, score_nodes
 from kschedx.schedulers.kube.wording import NO_NODES, fit_error, text_of, texts_of
 
 TESTED_MINORS: Final = range(34, 39)

@@ -18,7 +18,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Candidate
+from kschedx.engine.attempt import Candidate, top_scorers
 from kschedx.engine.causes.cause import UNSCHEDULABLE, Outcome
 from kschedx.engine.decision import Decision, decision_of, sort_by_count
 from kschedx.engine.plugin import CycleError, Reads
@@ -27,7 +27,7 @@ from kschedx.engine.traces import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run, ineligible_reason, preempt
 from kschedx.schedulers.kube.profile import Profile
-from kschedx.schedulers.kube.scoring import score_nodes, top_scorers
+from kschedx.schedulers.kube.scoring import score_nodes
 from kschedx.snapshot.snapshot import Snapshot
 
 Nominated = Mapping[str, Sequence[PodView]]

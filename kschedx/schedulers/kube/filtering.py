@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Any
 
-from kschedx.api.record import Record, replace
+from kschedx.api.record import replace
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.nominated_pods import PodsByNode
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.causes.placement import NodesNotSatisfying
-from kschedx.engine.plugin import CycleError, FilterPlugin, Prepared
+from kschedx.engine.plugin import SKIP, CycleError, FilterPlugin, Prepared
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.engine.traces import Verdict
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, Profile
@@ -26,56 +26,6 @@ from kschedx.schedulers.shared.plugin_rules import PluginRules
 
 if TYPE_CHECKING:
     from kschedx.schedulers.kube.devices.pod_devices import PodDevices
-
-
-class Preparation(Record):
-    """The combined result of all PreFilter plugins."""
-
-    rejection: Verdict | None
-    """The PreFilter verdict that rejects the pod on all nodes, if there is one."""
-    narrowed_to: frozenset[str] | None
-    narrowed_by: tuple[str, ...]
-    not_checked: tuple[Verdict, ...]
-    """Verdicts of the plugins that could not be evaluated for any node."""
-    prepared: dict[str, Prepared]
-
-
-def prepare(profile: Profile, pod: PodView, cluster: ClusterView) -> Preparation:
-    """Run all PreFilter plugins in order. Raises CycleError if one of them fails."""
-    prepared: dict[str, Prepared] = {}
-    narrowed: frozenset[str] | None = None
-    narrowed_by: list[str] = []
-    rejection: Verdict | None = None
-    not_checked = [Verdict(name, (NotModelled(name),)) for name in profile.unmodelled_filters]
-
-    def outcome(verdict: Verdict | None) -> Preparation:
-        return Preparation(
-            verdict,
-            narrowed,
-            tuple(sorted(narrowed_by)),
-            tuple(not_checked),
-            prepared,
-        )
-
-    for plugin in profile.pre_filter:
-        result = prepared[plugin.name] = plugin.prepare(pod, cluster)
-        if result.rejects:
-            verdict = Verdict(plugin.name, result.rejects)
-            if verdict.outcome is Outcome.UNRESOLVABLE:
-                return outcome(verdict)
-            if verdict.outcome is Outcome.NOT_CHECKED:
-                not_checked.append(verdict)
-                prepared[plugin.name] = Prepared(skip=True)
-            else:
-                rejection = verdict
-            continue
-        if result.nodes is not None:
-            narrowed_by.append(plugin.name)
-            narrowed = result.nodes if narrowed is None else narrowed & result.nodes
-            if not narrowed:
-                names = tuple(sorted(narrowed_by))
-                return outcome(Verdict("", (NodesNotSatisfying(names, simultaneously=True),)))
-    return outcome(rejection)
 
 
 class _Unprepared(FilterPlugin):
@@ -105,19 +55,22 @@ class Filters(PluginRules):
 
         `served` holds the scheduler names that this scheduler has profiles for.
         """
-        preparation = prepare(profile, pod, cluster)
         self.pod = pod
         self.profile = profile
-        self.devices_prepared = DYNAMIC_RESOURCES in preparation.prepared
+        self.narrowed_to = None
+        self.narrowed_by = ()
+        self.not_checked = tuple(
+            Verdict(name, (NotModelled(name),)) for name in profile.unmodelled_filters
+        )
+        self._prepared: dict[str, Prepared] = {}
+        self.rejection = self._pre_filter(cluster)
+        self.devices_prepared = DYNAMIC_RESOURCES in self._prepared
         """Whether the DynamicResources plugin ran in PreFilter. If not, its PostFilter fails."""
-        self.rejection = preparation.rejection
-        self.narrowed_to = preparation.narrowed_to
-        self.narrowed_by = preparation.narrowed_by
-        self.not_checked = preparation.not_checked
+
         rules: list[tuple[FilterPlugin, Any]] = []
         # Where PreFilter has ruled out every node, no filter runs.
-        for plugin in profile.filter if preparation.rejection is None else ():
-            prepared = preparation.prepared.get(plugin.name)
+        for plugin in profile.filter if self.rejection is None else ():
+            prepared = self._prepared.get(plugin.name)
             if prepared is None and plugin.needs_prefilter:
                 rules.append((_Unprepared(plugin.name), None))
                 continue
@@ -132,6 +85,28 @@ class Filters(PluginRules):
         """The pod's DRA claims and the available devices; None if it needs no devices."""
         self._served = tuple(served)
         self.nominated = self._nominated_pods(cluster)
+
+    def _pre_filter(self, cluster: ClusterView) -> Verdict | None:
+        """Run the PreFilter plugins in order, and return the verdict that rejects all nodes."""
+        rejection = None
+        for plugin in self.profile.pre_filter:
+            result = self._prepared[plugin.name] = plugin.prepare(self.pod, cluster)
+            if result.rejects:
+                verdict = Verdict(plugin.name, result.rejects)
+                if verdict.outcome is Outcome.UNRESOLVABLE:
+                    return verdict
+                if verdict.outcome is Outcome.NOT_CHECKED:
+                    self.not_checked += (verdict,)
+                    self._prepared[plugin.name] = SKIP
+                else:
+                    rejection = verdict
+            elif result.nodes is not None:
+                before = self.narrowed_to
+                self.narrowed_to = result.nodes if before is None else before & result.nodes
+                self.narrowed_by = tuple(sorted((*self.narrowed_by, plugin.name)))
+                if not self.narrowed_to:
+                    return Verdict("", (NodesNotSatisfying(self.narrowed_by, simultaneously=True),))
+        return rejection
 
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
         # Until 1.36 a gated pod is not nominated; from 1.37 on it is.

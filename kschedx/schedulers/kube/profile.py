@@ -20,7 +20,7 @@ from kschedx.engine.plugin import FilterPlugin, PreEnqueuePlugin, Reads, ScorePl
 from kschedx.schedulers.kube.configuration import KubeBasedName, PluginSet, ProfileSpec
 from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources
 from kschedx.schedulers.kube.plugins.image_locality import ImageLocality
-from kschedx.schedulers.kube.plugins.inter_pod_affinity.plugin import InterPodAffinity
+from kschedx.schedulers.kube.plugins.inter_pod_affinity import InterPodAffinity
 from kschedx.schedulers.kube.plugins.node_affinity import NodeAffinity
 from kschedx.schedulers.kube.plugins.node_declared_features import NodeDeclaredFeatures
 from kschedx.schedulers.kube.plugins.node_name import NodeName
@@ -37,7 +37,7 @@ from kschedx.schedulers.kube.plugins.taint_toleration import TaintToleration
 from kschedx.schedulers.kube.plugins.volume_binding.plugin import VolumeBinding
 from kschedx.schedulers.kube.plugins.volume_restrictions import VolumeRestrictions
 from kschedx.schedulers.kube.plugins.volume_zone import VolumeZone
-from kschedx.schedulers.shared.extender import Extender
+from kschedx.schedulers.shared.configuration import Extender
 
 Plugin = FilterPlugin | ScorePlugin | PreEnqueuePlugin
 

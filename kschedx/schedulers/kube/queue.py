@@ -13,8 +13,12 @@ from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
-from kschedx.schedulers.kube.node_hints import wakes_after_node_change
-from kschedx.schedulers.kube.queueing_hints import ALWAYS_REQUEUE, REGISTERED, wakes
+from kschedx.schedulers.kube.queueing_hints import (
+    ALWAYS_REQUEUE,
+    REGISTERED,
+    wakes,
+    wakes_after_node_change,
+)
 from kschedx.schedulers.shared.priority_queue import PriorityQueue, SortedPods, SortKey
 
 INITIAL_BACKOFF_SECONDS: Final = 1
@@ -123,7 +127,7 @@ class SchedulingQueue(PriorityQueue):
             return (
                 entry
                 for entry in entries
-                if wakes_after_node_change(entry.rejected_by, event, entry.pod, release) is not None
+                if wakes_after_node_change(entry.rejected_by, event, entry.pod, release)
             )
         registered = REGISTERED[event.change]
         always = registered & ALWAYS_REQUEUE

@@ -5,14 +5,14 @@ framework/runtime/framework.go (v1.35.4) RunPreScorePlugins, RunScorePlugins.
 Differences: all nodes with the best score win; upstream picks one of them.
 """
 
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any, Final
 
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import NodeScore
+from kschedx.engine.attempt import Scores
 from kschedx.engine.plugin import MAX_NODE_SCORE, CycleError, ScorePlugin
 from kschedx.schedulers.kube.profile import Profile
 from kschedx.schedulers.kube.wording import WITHOUT_PRESCORE
@@ -31,43 +31,6 @@ def nodes_sought(nodes: int, percentage: int | None) -> int:
     if not percentage:
         percentage = max(50 - nodes // 125, _MIN_PERCENTAGE_OF_NODES)
     return min(max(nodes * percentage // 100, _MIN_FEASIBLE_NODES), nodes)
-
-
-class Scores(Mapping[str, NodeScore]):
-    """Scores by node name. Details are built on demand, as most cycles need only the totals."""
-
-    def __init__(
-        self,
-        nodes: Iterable[str],
-        weighted: Mapping[str, Mapping[str, int]],
-        raw: Mapping[str, Mapping[str, int]],
-    ) -> None:
-        """Store the scores. `weighted` and `raw` map a plugin name to its score for each node."""
-        self._nodes = dict.fromkeys(nodes)
-        self._weighted = weighted
-        self._raw = raw
-
-    def __getitem__(self, node: str) -> NodeScore:
-        if node not in self._nodes:
-            raise KeyError(node)
-        weighted, raw = (
-            {plugin: scores[node] for plugin, scores in by_plugin.items()}
-            for by_plugin in (self._weighted, self._raw)
-        )
-        return NodeScore(node, weighted, raw)
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._nodes)
-
-    def __len__(self) -> int:
-        return len(self._nodes)
-
-    @property
-    def totals(self) -> list[int]:
-        if not self._weighted:
-            return [0] * len(self)
-        columns = (map(scores.__getitem__, self._nodes) for scores in self._weighted.values())
-        return list(map(sum, zip(*columns, strict=True)))
 
 
 def score_nodes(
@@ -124,10 +87,3 @@ def _score_cache(plugin: str, state: Hashable) -> dict[str, int]:
     successive pods are often identical, and few nodes change between them.
     """
     return {}
-
-
-def top_scorers(scores: Scores) -> tuple[str, ...]:
-    """Return the sorted names of the nodes with the highest total score."""
-    totals = scores.totals
-    best = max(totals, default=0)
-    return tuple(sorted(name for name, total in zip(scores, totals, strict=True) if total == best))

@@ -69,21 +69,9 @@ def _volume_out_of_reach(release: Release) -> str:
     return "node(s) had volume node affinity conflict"
 
 
-def _no_devices(cause: devices.NoDevices) -> str:
-    return (
-        "invalid resource pools were encountered"
-        if cause.invalid_pools
-        else "cannot allocate all claims"
-    )
-
-
 def _search_too_long(cause: devices.SearchTooLong, release: Release) -> str:
     where = f"node {cause.node}: " if release.since(36) else ""
     return f"{where}timed out trying to allocate devices"
-
-
-def _pending_claim(cause: devices.DeviceClaimPending) -> str:
-    return f'pod "{cause.pod}": ResourceClaim not created yet'
 
 
 def _claim_not_owned(cause: devices.DeviceClaimOfAnotherPod, release: Release) -> str:
@@ -238,9 +226,15 @@ _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
         f'VolumeBindingMode not set for StorageClass "{cause.storage_class}"'
     ),
     claims.VolumeNotFound: lambda cause, _: f'persistentvolume "{cause.volume}" not found',
-    devices.NoDevices: lambda cause, _: _no_devices(cause),
+    devices.NoDevices: lambda cause, _: (
+        "invalid resource pools were encountered"
+        if cause.invalid_pools
+        else "cannot allocate all claims"
+    ),
     devices.SearchTooLong: _search_too_long,
-    devices.DeviceClaimPending: lambda cause, _: _pending_claim(cause),
+    devices.DeviceClaimPending: lambda cause, _: (
+        f'pod "{cause.pod}": ResourceClaim not created yet'
+    ),
     devices.DeviceClaimWithoutName: lambda cause, _: (
         f'pod "{cause.pod}", spec.resourceClaim "{cause.entry}": none of the supported fields are '
         "set"

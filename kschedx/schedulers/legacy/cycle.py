@@ -11,7 +11,7 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Attempt, NodeScore, Preemption
+from kschedx.engine.attempt import Attempt, Preemption, Scores, top_scorers
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.never_tried import SchedulerNotServed
 from kschedx.engine.plugin import CycleError
@@ -19,17 +19,15 @@ from kschedx.engine.queue import Rank
 from kschedx.engine.rules import HypotheticalRules
 from kschedx.engine.scheduler import Ability, PodByPodScheduler
 from kschedx.engine.traces import Verdict
-from kschedx.schedulers.legacy.policy import ResolvedPolicy
+from kschedx.schedulers.kube.wording import NO_NODES, fit_error
+from kschedx.schedulers.legacy.policy import Priorities, ResolvedPolicy
 from kschedx.schedulers.legacy.preemption import preempt
-from kschedx.schedulers.legacy.priorities.registry import Priorities
 from kschedx.schedulers.legacy.queue import LegacyQueue
 from kschedx.schedulers.legacy.rules import PredicateRules, assume_resolved
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
 from kschedx.schedulers.legacy.wording import (
-    NO_NODES,
     aggregate_error,
     error_in,
-    fit_error,
     is_legacy_reason,
     join_errors,
     texts_of,
@@ -109,7 +107,7 @@ class LegacyScheduler(PodByPodScheduler):
         )
         return replace(
             attempt,
-            message=fit_error(attempt.node_count, per_node),
+            message=fit_error(attempt.node_count, per_node=per_node),
             preemption=preempt(predicates, cluster, attempt.traces) if dry_runs else None,
         )
 
@@ -143,7 +141,7 @@ def _fail(attempt: Attempt, rejection: Verdict, error: str) -> Attempt:
 
 def score_nodes(
     priorities: Priorities, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
-) -> dict[str, NodeScore]:
+) -> Scores:
     """Score the feasible nodes with the priorities, and return the scores by node name.
 
     Raises CycleError if a priority fails.
@@ -156,17 +154,4 @@ def score_nodes(
         scores = priority.normalize(state, counted)
         raw[name] = scores
         weighted[name] = {node: score * weight for node, score in scores.items()}
-    return {
-        node.name: NodeScore(
-            node.name,
-            {name: scores[node.name] for name, scores in weighted.items()},
-            {name: scores[node.name] for name, scores in raw.items()},
-        )
-        for node in nodes
-    }
-
-
-def top_scorers(scores: Mapping[str, NodeScore]) -> tuple[str, ...]:
-    """Return the sorted names of the nodes with the highest total score."""
-    best = max((score.total for score in scores.values()), default=0)
-    return tuple(sorted(name for name, score in scores.items() if score.total == best))
+    return Scores([node.name for node in nodes], weighted, raw)

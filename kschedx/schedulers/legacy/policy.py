@@ -1,13 +1,16 @@
-"""The scheduler Policy of 1.11, which selects predicates, priorities and their weights.
+"""The predicates and priorities of 1.11, and the Policy that selects them and their weights.
 
-Upstream: pkg/scheduler/factory/{factory,plugins}.go, pkg/scheduler/api/validation/validation.go
-(v1.11.10), CreateFromConfig, ValidatePolicy.
-Differences: YAML is read as well as JSON. kind and apiVersion must be stated.
+Upstream: pkg/scheduler/factory/{factory,plugins}.go, api/validation/validation.go,
+algorithm/predicates/predicates.go, algorithmprovider/defaults/defaults.go (v1.11.10),
+CreateFromConfig, ValidatePolicy, predicatesOrdering, defaultPredicates.
+Differences: YAML is read as well as JSON. kind and apiVersion must be stated. The feature gate
+TaintNodesByCondition with its predicate CheckNodeUnschedulable is not modelled, nor is the gated
+ResourceLimitsPriority.
 """
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Final
+from typing import Final, NamedTuple
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.numbers import MAX_INT64
@@ -23,25 +26,120 @@ from kschedx.api.scheduler_policy import (
 from kschedx.api.similar import closest_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.engine.plugin import FilterPlugin
-from kschedx.schedulers.legacy.predicates.general import GeneralPredicates, PodFitsResources
-from kschedx.schedulers.legacy.predicates.node_state import NodeLabelPresence
-from kschedx.schedulers.legacy.predicates.registry import DEFAULT, PREDICATES
+from kschedx.schedulers.legacy.predicates.claims import CheckVolumeBinding
+from kschedx.schedulers.legacy.predicates.disks import (
+    MAX_VOLUME_COUNTS,
+    NoDiskConflict,
+    NoVolumeZoneConflict,
+)
+from kschedx.schedulers.legacy.predicates.general import (
+    GeneralPredicates,
+    HostName,
+    MatchNodeSelector,
+    PodFitsHostPorts,
+    PodFitsResources,
+)
+from kschedx.schedulers.legacy.predicates.match_inter_pod_affinity import MatchInterPodAffinity
+from kschedx.schedulers.legacy.predicates.node_state import (
+    DISK_PRESSURE,
+    MEMORY_PRESSURE,
+    PID_PRESSURE,
+    CheckNodeCondition,
+    CheckNodePressure,
+    NodeLabelPresence,
+    PodToleratesNodeTaints,
+)
 from kschedx.schedulers.legacy.predicates.service_affinity import ServiceAffinity
 from kschedx.schedulers.legacy.priorities.inter_pod_affinity import InterPodAffinity
-from kschedx.schedulers.legacy.priorities.nodes import NodeLabel
-from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
-from kschedx.schedulers.legacy.priorities.registry import (
-    DEFAULT_PRIORITIES,
-    OPTIONAL_PRIORITIES,
-    Priorities,
-    WeightedPriority,
+from kschedx.schedulers.legacy.priorities.nodes import (
+    Equal,
+    ImageLocality,
+    NodeAffinity,
+    NodeLabel,
+    NodePreferAvoidPods,
+    TaintToleration,
 )
+from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 from kschedx.schedulers.legacy.priorities.resources import (
+    BalancedResourceAllocation,
+    LeastRequested,
+    MostRequested,
     RequestedToCapacityRatio,
 )
-from kschedx.schedulers.legacy.priorities.spreading import ServiceAntiAffinity
-from kschedx.schedulers.shared.extender import Extender
+from kschedx.schedulers.legacy.priorities.spreading import (
+    SelectorSpread,
+    ServiceAntiAffinity,
+    ServiceSpreading,
+)
+from kschedx.schedulers.shared.configuration import Extender, UnreadableError
 from kschedx.schedulers.shared.utilization import MAX_UTILIZATION, UtilizationShape
+
+PREDICATES: Final[tuple[FilterPlugin, ...]] = (
+    CheckNodeCondition(),
+    GeneralPredicates(),
+    HostName(),
+    PodFitsHostPorts(),
+    MatchNodeSelector(),
+    PodFitsResources(),
+    NoDiskConflict(),
+    PodToleratesNodeTaints(),
+    NodeLabelPresence(),
+    ServiceAffinity(),
+    *MAX_VOLUME_COUNTS,
+    CheckVolumeBinding(),
+    NoVolumeZoneConflict(),
+    CheckNodePressure(MEMORY_PRESSURE),
+    CheckNodePressure(PID_PRESSURE),
+    CheckNodePressure(DISK_PRESSURE),
+    MatchInterPodAffinity(),
+)
+"""All predicates in the order in which they run. A policy can select but not reorder them."""
+
+_ONLY_IN_POLICIES: Final = (
+    HostName,
+    PodFitsHostPorts,
+    MatchNodeSelector,
+    PodFitsResources,
+    NodeLabelPresence,
+    ServiceAffinity,
+)
+
+_DEFAULT_PREDICATES: Final = tuple(p for p in PREDICATES if not isinstance(p, _ONLY_IN_POLICIES))
+"""The predicates that the DefaultProvider enables."""
+
+
+class WeightedPriority(NamedTuple):
+    """A priority with the name and weight that a policy gives it. Upstream: PriorityConfig."""
+
+    name: str
+    """The priority's name. A Policy can give any name to a priority that has an `argument`."""
+    priority: PriorityFunction
+    weight: int = 1
+
+
+Priorities = tuple[WeightedPriority, ...]
+
+
+def _with_default_weight(*priorities: PriorityFunction) -> Priorities:
+    return tuple(WeightedPriority(priority.name, priority) for priority in priorities)
+
+
+_AVOID: Final = NodePreferAvoidPods()
+
+DEFAULT_PRIORITIES: Final[Priorities] = (
+    *_with_default_weight(
+        SelectorSpread(), InterPodAffinity(), LeastRequested(), BalancedResourceAllocation()
+    ),
+    WeightedPriority(_AVOID.name, _AVOID, 10000),
+    *_with_default_weight(NodeAffinity(), TaintToleration()),
+)
+"""The priorities that the DefaultProvider enables."""
+
+OPTIONAL_PRIORITIES: Final[Priorities] = _with_default_weight(
+    ServiceSpreading(), Equal(), ImageLocality(), MostRequested(), RequestedToCapacityRatio()
+)
+"""The priorities that a policy can enable, but that are off by default."""
+
 
 API_VERSION: Final = "v1"
 KIND: Final = "Policy"
@@ -54,7 +152,6 @@ _NEVER_RUN: Final = "PodFitsPorts"
 """An old predicate name that the scheduler accepts in a policy but never runs."""
 _NAME: Final = lazy_compile("[a-zA-Z0-9][-a-zA-Z0-9]*[a-zA-Z0-9]", re.ASCII)
 _MAX_HARD_WEIGHT: Final = 100
-_DEFAULT_PREDICATES: Final = tuple(p for p in PREDICATES if p.name in DEFAULT)
 
 
 class ResolvedPolicy(Record):
@@ -67,17 +164,6 @@ class ResolvedPolicy(Record):
     priorities: Priorities = DEFAULT_PRIORITIES
     extenders: tuple[Extender, ...] = ()
     always_check_all_predicates: bool = False
-
-
-class _InvalidPolicyError(Exception):
-    """An error in a Policy that stops the scheduler from starting.
-
-    The caller adds the file name.
-    """
-
-    def __init__(self, problem: str, near: Sequence[str] = ()) -> None:
-        super().__init__(problem)
-        self.hint = f"near names: {', '.join(near)}" if near else ""
 
 
 def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPolicy:
@@ -103,7 +189,7 @@ def parse_policy(value: object, source: str = "scheduler policy") -> ResolvedPol
         predicates = _predicates(written.predicates)
         priorities = _priorities(written.priorities, written.hard_pod_affinity_symmetric_weight)
         extenders = tuple(_extenders(written.extenders))
-    except _InvalidPolicyError as refused:
+    except UnreadableError as refused:
         raise unusable_policy(source, str(refused), refused.hint) from None
     if ignored := [name for extender in extenders for name in extender.ignored_resources]:
         resources = PodFitsResources(ignored)
@@ -141,7 +227,7 @@ def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
         return ServiceAffinity(affinity.labels)
     if presence is not None and affinity is None:
         return NodeLabelPresence(presence.labels, presence.presence)
-    raise _InvalidPolicyError(
+    raise UnreadableError(
         f"predicate {entry.name}: argument needs either serviceAffinity or labelsPresence"
     )
 
@@ -149,7 +235,7 @@ def _with_argument(entry: PredicatePolicy) -> FilterPlugin:
 def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> Priorities:
     """Return the priorities that a policy lists. If a name is repeated, the last entry wins."""
     if not 0 <= hard_weight <= _MAX_HARD_WEIGHT:
-        raise _InvalidPolicyError(
+        raise UnreadableError(
             f"hardPodAffinitySymmetricWeight {hard_weight} is not within 1 to {_MAX_HARD_WEIGHT}"
         )
     if written is None:
@@ -161,14 +247,14 @@ def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> P
         chosen = {}
         for index, own in enumerate(written):
             if own.weight <= 0:
-                raise _InvalidPolicyError(f"priority {own.name}: the weight must be above 0")
+                raise UnreadableError(f"priority {own.name}: the weight must be above 0")
             _check_name(own.name, f"priorities[{index}]")
             if own.argument is None and own.name not in registered:
                 raise _unknown("priority", own.name, registered)
             priority = _rule_with_argument(own) if own.argument else registered[own.name]
             chosen[own.name] = WeightedPriority(own.name, priority, own.weight)
     if sum(entry.weight for entry in chosen.values()) > MAX_INT64 // MAX_PRIORITY:
-        raise _InvalidPolicyError("priorities: the weights are too large")
+        raise UnreadableError("priorities: the weights are too large")
     affinity = chosen.get(InterPodAffinity.name)
     if hard_weight and affinity is not None and isinstance(affinity.priority, InterPodAffinity):
         chosen[affinity.name] = affinity._replace(priority=InterPodAffinity(hard_weight))
@@ -186,7 +272,7 @@ def _rule_with_argument(entry: PriorityPolicy) -> PriorityFunction:
         if (ratio := argument.requested_to_capacity_ratio_arguments) is not None:
             rules.append(RequestedToCapacityRatio(_shape(entry.name, ratio)))
     if len(rules) != 1:
-        raise _InvalidPolicyError(
+        raise UnreadableError(
             f"priority {entry.name}: argument needs one of serviceAntiAffinity, labelPreference "
             "and requestedToCapacityRatioArguments"
         )
@@ -197,7 +283,7 @@ def _shape(name: str, ratio: RequestedToCapacityRatioArguments) -> UtilizationSh
     points = tuple((point.utilization, point.score) for point in ratio.shape)
     shape = UtilizationShape(points)
     if not shape.valid(MAX_PRIORITY):
-        raise _InvalidPolicyError(
+        raise UnreadableError(
             f"priority {name}: shape: utilization must rise from 0 to {MAX_UTILIZATION}, and score "
             f"lie within 0 to {MAX_PRIORITY}"
         )
@@ -208,14 +294,14 @@ def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
     managed = [resource.name for entry in written for resource in entry.managed_resources]
     for name in managed:
         if not is_extended(name):
-            raise _InvalidPolicyError(f"extenders: {name!r} is not an extended resource")
+            raise UnreadableError(f"extenders: {name!r} is not an extended resource")
         if managed.count(name) > 1:
-            raise _InvalidPolicyError(f"extenders: resource {name} is managed twice")
+            raise UnreadableError(f"extenders: resource {name} is managed twice")
     if sum(bool(entry.bind_verb) for entry in written) > 1:
-        raise _InvalidPolicyError("extenders: only one extender can bind pods")
+        raise UnreadableError("extenders: only one extender can bind pods")
     for entry in written:
         if entry.prioritize_verb and entry.weight <= 0:
-            raise _InvalidPolicyError(f"extender {entry.url_prefix}: the weight must be above 0")
+            raise UnreadableError(f"extender {entry.url_prefix}: the weight must be above 0")
         yield Extender(
             entry.url_prefix,
             filters=bool(entry.filter_verb),
@@ -230,9 +316,10 @@ def _extenders(written: Sequence[ExtenderConfig]) -> Iterator[Extender]:
 def _check_name(name: str, place: str) -> None:
     if not _NAME.fullmatch(name):
         problem = "a name is missing" if not name else f"{name!r} is not a valid name"
-        raise _InvalidPolicyError(f"{place}: {problem}")
+        raise UnreadableError(f"{place}: {problem}")
 
 
-def _unknown(what: str, name: str, known: Iterable[str]) -> _InvalidPolicyError:
+def _unknown(what: str, name: str, known: Iterable[str]) -> UnreadableError:
     near = closest_names(name, list(known))
-    return _InvalidPolicyError(f"kube-scheduler 1.11 has no {what} {name!r}", near)
+    hint = f"near names: {', '.join(near)}" if near else ""
+    return UnreadableError(f"kube-scheduler 1.11 has no {what} {name!r}", hint)

@@ -10,7 +10,7 @@ from typing import ClassVar
 
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import Change, NodeEvent, PodEvent, QueuedPod, Seconds
-from kschedx.schedulers.legacy.affinity import selects
+from kschedx.schedulers.legacy.predicates.match_inter_pod_affinity import selects
 from kschedx.schedulers.shared.priority_queue import PriorityQueue
 
 

@@ -8,14 +8,14 @@ scheduler says nothing about the nodes.
 from collections.abc import Collection, Iterable
 
 from kschedx.api.record import replace
+from kschedx.cluster.nominated_pods import PodsByNode
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.engine.traces import NodeTrace, Verdict
-from kschedx.schedulers.legacy.claims import unusable_claim
 from kschedx.schedulers.legacy.policy import ResolvedPolicy
-from kschedx.schedulers.legacy.predicates.check_volume_binding import Claims
+from kschedx.schedulers.legacy.predicates.claims import Claims, unusable_claim
 from kschedx.schedulers.legacy.wording import error_in
 from kschedx.schedulers.shared.plugin_rules import PluginRules
 
@@ -50,24 +50,11 @@ class PredicateRules(PluginRules):
             adjusting=[predicate.name for predicate in predicates],
         )
         self.configured = tuple(predicate.name for predicate in predicates)
-        self._served = served
+        self._served = tuple(served)
         self.nominated = self._nominated_pods(cluster)
 
-    def _nominated_pods(self, cluster: ClusterView) -> dict[str, list[PodView]]:
-        pod = self.pod
-        return {
-            node: counted
-            for node, pods in cluster.nominated.items()
-            if (
-                counted := [
-                    other
-                    for other in pods
-                    if other.priority >= pod.priority
-                    and other.key != pod.key
-                    and other.pod.spec.scheduler_name in self._served
-                ]
-            )
-        }
+    def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
+        return cluster.nominated.rivals_of(self.pod, self._served, gated=True)
 
     @property
     def failure(self) -> Verdict | None:

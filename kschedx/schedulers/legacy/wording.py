@@ -1,12 +1,12 @@
-"""The exact messages of kube-scheduler 1.11, for each cause and for an unschedulable pod.
+"""The exact messages of kube-scheduler 1.11. Its FitError has the form of later releases.
 
 Upstream: pkg/scheduler/algorithm/predicates/error.go, pkg/scheduler/core/generic_scheduler.go
-(v1.11.10), FitError.Error; apimachinery pkg/util/errors/errors.go, CreateAggregateFromMessageCountMap.
+(v1.11.10); apimachinery pkg/util/errors/errors.go, CreateAggregateFromMessageCountMap.
 Differences: several errors are sorted; upstream gives them in any order.
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
 from kschedx.engine.causes import claims, neighbours, never_tried, placement, room
@@ -14,7 +14,6 @@ from kschedx.engine.causes.cause import Cause, NotModelled, SnapshotLacks
 from kschedx.engine.causes.legacy import LabelNotAsInPolicy, ServiceElsewhere, UnhealthyNode
 from kschedx.engine.traces import Verdict
 
-NO_NODES: Final = "no nodes available to schedule pods"
 _AFFINITY: Final = "node(s) didn't match pod affinity/anti-affinity"
 """The generic message for any pod affinity or anti-affinity failure in 1.11.
 
@@ -103,18 +102,6 @@ def texts_of(verdict: Verdict) -> list[str]:
         else:
             texts.append(_text(cause, _ERRORS if type(cause) in _ERRORS else _TEXTS))
     return list(dict.fromkeys(texts))
-
-
-def fit_error(node_count: int, per_node: Iterable[Sequence[str]]) -> str:
-    """Build the scheduler's "0/3 nodes are available: ..." message.
-
-    It appears in the FailedScheduling event and in the pod's PodScheduled condition.
-    """
-    histogram: Counter[str] = Counter()
-    for texts in per_node:
-        histogram.update(texts)
-    counted = sorted(f"{count} {text}" for text, count in histogram.items())
-    return f"0/{node_count} nodes are available: {', '.join(counted)}."
 
 
 def join_errors(errors: Iterable[str]) -> str:

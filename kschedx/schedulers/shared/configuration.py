@@ -1,9 +1,10 @@
-"""Reads the values of a scheduler's configuration, which is given as parsed YAML or JSON."""
+"""What the configurations of all schedulers share: reading parsed YAML or JSON, and extenders."""
 
 from collections.abc import Mapping
 from typing import Any
 
 from kschedx.api.errors import KschedxError
+from kschedx.api.record import Record
 
 
 class UnreadableError(Exception):
@@ -42,3 +43,23 @@ def as_name(value: object, place: str) -> str:
     if not isinstance(value, str) or not value:
         raise UnreadableError(f"{place}: a name is missing")
     return value
+
+
+class Extender(Record):
+    """A webhook that the scheduler calls in addition to its plugins. It is not modelled."""
+
+    url: str
+    filters: bool = False
+    scores: bool = False
+    preempts: bool = False
+    ignored_resources: tuple[str, ...] = ()
+
+    @property
+    def name(self) -> str:
+        return f"extender {self.url}"
+
+    @property
+    def points(self) -> frozenset[str]:
+        """The scheduling steps that the extender takes part in: "filter", "score" or "preempt"."""
+        affected = {"filter": self.filters, "score": self.scores, "preempt": self.preempts}
+        return frozenset(point for point, is_affected in affected.items() if is_affected)

@@ -12,7 +12,7 @@ from kschedx.schedulers.kube.configuration import (
     parse_configuration,
     unknown_fields,
 )
-from kschedx.schedulers.shared.extender import Extender
+from kschedx.schedulers.shared.configuration import Extender
 
 
 def configuration(**fields: Any) -> dict[str, Any]:

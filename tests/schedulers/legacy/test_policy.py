@@ -5,17 +5,16 @@ from typing import Any
 import pytest
 
 from kschedx.api.errors import KschedxError
-from kschedx.schedulers.legacy.policy import ResolvedPolicy, parse_policy
+from kschedx.schedulers.legacy.policy import DEFAULT_PRIORITIES, ResolvedPolicy, parse_policy
 from kschedx.schedulers.legacy.predicates.node_state import NodeLabelPresence
 from kschedx.schedulers.legacy.predicates.service_affinity import ServiceAffinity
 from kschedx.schedulers.legacy.priorities.inter_pod_affinity import InterPodAffinity
 from kschedx.schedulers.legacy.priorities.nodes import NodeLabel
-from kschedx.schedulers.legacy.priorities.registry import DEFAULT_PRIORITIES
 from kschedx.schedulers.legacy.priorities.resources import (
     RequestedToCapacityRatio,
 )
 from kschedx.schedulers.legacy.priorities.spreading import ServiceAntiAffinity
-from kschedx.schedulers.shared.extender import Extender
+from kschedx.schedulers.shared.configuration import Extender
 from kschedx.schedulers.shared.utilization import UtilizationShape
 
 

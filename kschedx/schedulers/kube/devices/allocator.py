@@ -20,14 +20,19 @@ from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
 from kschedx.engine.causes.devices import LeftoverClaim, NoDevices, SearchTooLong, TooFewDevices
 from kschedx.engine.plugin import SKIP, CycleError, Prepared
 from kschedx.schedulers.kube.device_resources import is_served, serving_classes
-from kschedx.schedulers.kube.devices.allocated import collect_allocated
 from kschedx.schedulers.kube.devices.extended_resources import ExtendedResources, earlier_claim
 from kschedx.schedulers.kube.devices.features import features_of
 from kschedx.schedulers.kube.devices.findings import with_findings
+from kschedx.schedulers.kube.devices.holdings import collect_allocated
 from kschedx.schedulers.kube.devices.node_resources import check_node_resources
-from kschedx.schedulers.kube.devices.placed_claims import AllocatedClaim, placed_claim
 from kschedx.schedulers.kube.devices.pod_claims import problems
-from kschedx.schedulers.kube.devices.pod_devices import EarlierResults, PodDevices, Result
+from kschedx.schedulers.kube.devices.pod_devices import (
+    AllocatedClaim,
+    EarlierResults,
+    PodDevices,
+    Result,
+    placed_claim,
+)
 from kschedx.schedulers.kube.devices.published import Inventory
 from kschedx.schedulers.kube.devices.requests import AbortedError, WantedClaim, wanted_claim
 from kschedx.schedulers.kube.devices.search import TooLongError

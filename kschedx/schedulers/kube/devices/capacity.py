@@ -9,13 +9,13 @@ from collections.abc import Mapping
 from typing import Final
 
 from kschedx.api.devices import CapacityRequestPolicy, CapacityRequestPolicyRange, DeviceCapacity
+from kschedx.api.numbers import MAX_INT64
 from kschedx.api.quantity import STORAGE, Quantity, canonical, exact, nano, whole, wrap_int64
 from kschedx.api.record import Record
 from kschedx.schedulers.kube.devices.features import Features
 
 NANO: Final = 10**9
 _MILLI: Final = 10**6
-_MAX_INT64: Final = 2**63 - 1
 _MIN_INT64: Final = -(2**63)
 _BEYOND: Final = "capacity request cannot be represented in the device's range arithmetic"
 
@@ -103,19 +103,19 @@ def _round_into_range(
         value = _round_up_to_step(
             nano(request) // _MILLI, nano(least) // _MILLI, nano(valid.step) // _MILLI
         )
-        if value > _MAX_INT64:
+        if value > MAX_INT64:
             raise NotCountableError(
                 name,
                 f"{_BEYOND}: rounding request {canonical(request)} up to the next step passes the "
                 "milli-value range",
             )
         return value * _MILLI, canonical(f"{value}m")
-    if features.counts_strictly and nano(request) > _MAX_INT64 * NANO:
+    if features.counts_strictly and nano(request) > MAX_INT64 * NANO:
         raise NotCountableError(name, f"{_BEYOND}: request {canonical(request)} exceeds MaxInt64")
     value = _round_up_to_step(
         *(wrap_int64(whole(amount)) for amount in (request, least, valid.step))
     )
-    if features.counts_strictly and value > _MAX_INT64:
+    if features.counts_strictly and value > MAX_INT64:
         raise NotCountableError(
             name,
             f"{_BEYOND}: rounding request {canonical(request)} up to the next step passes MaxInt64",
@@ -141,7 +141,7 @@ def _in_thousandths(valid: CapacityRequestPolicyRange) -> bool:
     Each must be a whole number of thousandths, and that number must fit an int64.
     """
     given = [nano(value) for value in (valid.min, valid.max, valid.step) if value is not None]
-    return all(value % _MILLI == 0 and abs(value) // _MILLI <= _MAX_INT64 for value in given)
+    return all(value % _MILLI == 0 and abs(value) // _MILLI <= MAX_INT64 for value in given)
 
 
 def _allows(policy: CapacityRequestPolicy, taken: int, features: Features) -> bool:

@@ -32,8 +32,7 @@ from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.schedulers.kube.devices.capacity import NANO
 from kschedx.schedulers.kube.devices.constraints import Attribute
 from kschedx.schedulers.kube.devices.holdings import shares_of
-from kschedx.schedulers.kube.devices.placed_claims import users
-from kschedx.schedulers.kube.devices.pod_devices import PodDevices
+from kschedx.schedulers.kube.devices.pod_devices import PodDevices, users
 from kschedx.schedulers.kube.devices.published import PublishedDevice
 from kschedx.schedulers.kube.devices.requests import (
     AbortedError,
@@ -71,7 +70,7 @@ def with_findings(cause: C, state: PodDevices, node: NodeView) -> C:
     cause = replace(cause, requests=requests, pools=(*unusable, *ignored))
     if cause.missing:
         return cause
-    return replace(cause, stopped_at=_DeepestDeadEnd(state, node, wanted).found)
+    return replace(cause, stopped_at=_deepest_dead_end(state, node, wanted))
 
 
 class _Findings:
@@ -199,26 +198,26 @@ class _Findings:
         return None
 
 
-class _DeepestDeadEnd:
-    """A device search that finds out which request makes the allocation fail.
+def _deepest_dead_end(
+    state: PodDevices, node: NodeView, wanted: Sequence[WantedClaim]
+) -> RequestFindings | None:
+    """Search again to find out which request makes the allocation fail.
 
-    The search backtracks, so it can get stuck at different requests. It reports the request at
+    The search backtracks, so it can get stuck at different requests. The result is the request at
     which it got furthest, meaning that it had allocated the most devices.
     """
+    found, most = None, -1
 
-    def __init__(self, state: PodDevices, node: NodeView, wanted: Sequence[WantedClaim]) -> None:
-        self.found: RequestFindings | None = None
-        self._most = -1
-        search = state.search(wanted, node, _MAX_SEARCH_STEPS, self._look)
-        self._findings = _Findings(search)
-        with suppress(AbortedError, TooLongError):
-            search.run()
+    def look(place: int, request: WantedRequest) -> None:
+        nonlocal found, most
+        devices = sum(map(len, search.holdings.chosen))
+        if devices > most:
+            found, most = _Findings(search).of(place, request), devices
 
-    def _look(self, place: int, request: WantedRequest) -> None:
-        devices = sum(map(len, self._findings.holdings.chosen))
-        if devices > self._most:
-            self._most = devices
-            self.found = self._findings.of(place, request)
+    search = state.search(wanted, node, _MAX_SEARCH_STEPS, look)
+    with suppress(AbortedError, TooLongError):
+        search.run()
+    return found
 
 
 def _not_selected(request: WantedRequest, device: PublishedDevice) -> NotSelected:

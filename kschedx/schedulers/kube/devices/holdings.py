@@ -1,18 +1,20 @@
-"""The allocation state of one device search, and the checks for allocating one more device.
+"""The devices that claims hold, in the cluster and in one search, and the checks for taking one more.
 
-Upstream: dynamic-resource-allocation structured/internal/incubating/allocator_incubating.go
-(v0.34.4, v0.35.4, v0.36.8, v0.37.3), allocateDevice.
+Upstream: plugins/dynamicresources/allocateddevices.go, dra_manager.go (v1.37.2),
+GatherAllocatedState; dynamic-resource-allocation structured/internal/incubating/
+allocator_incubating.go (v0.34.4, v0.35.4, v0.36.8, v0.37.3), allocateDevice.
 Differences: up to and including 1.36.7, upstream mixes up the counters of pools that have the same
 name but different drivers. kschedx keeps them apart.
 """
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
+from kschedx.api.devices import ResourceClaim
+from kschedx.api.quantity import nano
 from kschedx.api.record import Record, field
 from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.devices import CapacityNotCountable, ConstraintBlocksAll
-from kschedx.schedulers.kube.devices.allocated import Allocated
 from kschedx.schedulers.kube.devices.capacity import NotCountableError, Share
 from kschedx.schedulers.kube.devices.constraints import Constraint
 from kschedx.schedulers.kube.devices.features import Features
@@ -24,6 +26,49 @@ from kschedx.schedulers.kube.devices.published import (
     PublishedDevice,
 )
 from kschedx.schedulers.kube.devices.requests import AbortedError, WantedRequest, untolerated_taint
+
+
+class Allocated(Record, eq=False):
+    """The devices that are allocated to claims in the cluster.
+
+    Allocations with admin access are left out.
+    """
+
+    whole: Mapping[DeviceId, ResourceClaim]
+    """The claim that holds each exclusively allocated device."""
+    shares: Mapping[DeviceId, tuple[ResourceClaim, ...]]
+    """The claims that hold a share of each shared device."""
+    consumed: Mapping[DeviceId, Mapping[str, int]]
+    """The capacity that is already in use, by shared device and by capacity name.
+
+    Amounts are integers in units of 10^-9.
+    """
+
+    def holders(self, device: DeviceId) -> tuple[ResourceClaim, ...]:
+        whole = self.whole.get(device)
+        return self.shares.get(device, ()) if whole is None else (whole,)
+
+
+def collect_allocated(claims: Iterable[ResourceClaim], *, shares: bool) -> Allocated:
+    """Collect the devices allocated to these claims."""
+    whole: dict[DeviceId, ResourceClaim] = {}
+    holders: dict[DeviceId, tuple[ResourceClaim, ...]] = {}
+    consumed: dict[DeviceId, dict[str, int]] = {}
+    for claim in claims:
+        allocation = claim.status.allocation
+        for result in allocation.devices.results if allocation is not None else ():
+            if result.admin_access:
+                continue
+            device = result.driver, result.pool, result.device
+            if not shares or result.share_id is None:
+                whole[device] = claim
+                continue
+            holders[device] = (*holders.get(device, ()), claim)
+            if result.consumed_capacity:
+                total = consumed.setdefault(device, defaultdict(int))
+                for name, quantity in result.consumed_capacity.items():
+                    total[name] += nano(quantity)
+    return Allocated(whole, holders, consumed)
 
 
 class ChosenDevice(Record):

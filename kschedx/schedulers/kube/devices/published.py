@@ -18,11 +18,15 @@ from kschedx.api.devices import (
     ResourceSliceSpec,
 )
 from kschedx.api.quantity import nano
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import any_term, node_terms
 from kschedx.cel.errors import EvaluationError
-from kschedx.cel.selector import CelDevice as SelectableDevice
-from kschedx.cel.selector import CelSelector, Version, attribute_value
+from kschedx.cel.selector import (
+    CelDevice,
+    CelSelector,
+    Version,
+    to_selector_device,
+)
 from kschedx.cluster.node_view import NodeView
 from kschedx.schedulers.kube.devices.features import Features
 
@@ -80,13 +84,9 @@ class PublishedDevice:
         return answer
 
     @cached_property
-    def selectable(self) -> SelectableDevice:
-        return SelectableDevice(
-            self.id[0],
-            {name: attribute_value(attribute) for name, attribute in self.spec.attributes.items()},
-            {name: str(capacity.value) for name, capacity in self.spec.capacity.items()},
-            self.shared,
-        )
+    def selectable(self) -> CelDevice:
+        device = to_selector_device(self.id[0], self.spec)
+        return replace(device, allow_multiple_allocations=self.shared)
 
     @cached_property
     def capacities(self) -> dict[str, int]:

@@ -28,7 +28,7 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import AffinityTermsConflict, EnforcedAffinityMismatch
 from kschedx.engine.plugin import CycleError, NodeFilter, Prepared, ScorePlugin, default_normalize
 from kschedx.schedulers.kube.plugin import KubePlugin
-from kschedx.schedulers.shared.node_affinity import NODE_NAME, mismatch, nearest_failure
+from kschedx.schedulers.shared.filters import NODE_NAME, mismatch, nearest_failure
 
 
 def _named_nodes(required: NodeAffinityRules) -> frozenset[str] | None:

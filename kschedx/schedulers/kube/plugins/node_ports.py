@@ -16,7 +16,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.plugin import NodeFilter, Prepared
 from kschedx.schedulers.kube.plugin import KubePlugin
-from kschedx.schedulers.shared.host_ports import ports_in_use
+from kschedx.schedulers.shared.filters import ports_in_use
 
 
 class NodePorts(KubePlugin, NodeFilter):

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import ClassVar, Final
 
+from kschedx.api.caching import cached_for_last
 from kschedx.api.pod import Pod, Volume
 from kschedx.api.record import Record
 from kschedx.api.release import Release
@@ -179,6 +180,7 @@ def _persistent(volume: PersistentVolume) -> Attachable | None:
     return Attachable((plugin.driver, handle), plugin) if handle else None
 
 
+@cached_for_last  # `verify` asks for every pod
 def _attachments(snapshot: Snapshot) -> Mapping[str, set[Handle]]:
     by_node: dict[str, set[Handle]] = defaultdict(set)
     for attachment in snapshot.all(VolumeAttachment).values():
@@ -251,18 +253,6 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
 
     name: ClassVar[str] = "NodeVolumeLimits"
     has_prefilter: ClassVar[bool] = True
-    _latest: list[tuple[Snapshot, Mapping[str, set[Handle]]]] = []  # noqa: RUF012 - one for each record
-    """A cache of the volumes attached to each node, for the snapshot that was used last.
-
-    `verify` needs them again for every pod.
-    """
-
-    def _cached_attachments(self, snapshot: Snapshot) -> Mapping[str, set[Handle]]:
-        latest = self._latest[0] if self._latest else None
-        if latest is None or latest[0] is not snapshot:
-            latest = snapshot, _attachments(snapshot)
-            self._latest[:] = [latest]
-        return latest[1]
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         snapshot = cluster.snapshot
@@ -274,7 +264,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         anywhere: frozenset[Handle] | None = frozenset()
         if self.release.minor >= 32 and snapshot.read(CSINode):
             if snapshot.read(VolumeAttachment):
-                attached = self._cached_attachments(snapshot)
+                attached = _attachments(snapshot)
             elif snapshot.read(PersistentVolume):
                 anywhere = _attachable_anywhere(cluster, volumes)
             else:

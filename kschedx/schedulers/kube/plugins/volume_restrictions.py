@@ -20,7 +20,7 @@ from kschedx.engine.causes.claims import ClaimNotFound
 from kschedx.engine.causes.room import ClaimInUse
 from kschedx.engine.plugin import SKIP, ClaimFilter, Prepared
 from kschedx.schedulers.kube.plugin import KubePlugin
-from kschedx.schedulers.shared.disks import disks_in_use, exclusive_disks
+from kschedx.schedulers.shared.filters import disks_in_use, exclusive_disks
 
 
 class ExclusiveVolumes(Record):

@@ -19,8 +19,7 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import OtherNodeNamed
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
 from kschedx.engine.plugin import NodeFilter, Prepared
-from kschedx.schedulers.shared.host_ports import ports_in_use
-from kschedx.schedulers.shared.node_affinity import mismatch
+from kschedx.schedulers.shared.filters import mismatch, ports_in_use
 
 
 class HostName(NodeFilter):

@@ -25,8 +25,20 @@ from kschedx.engine.causes.neighbours import (
     RepelledByPod,
 )
 from kschedx.engine.plugin import SKIP, FilterPlugin, Prepared, Reads
-from kschedx.schedulers.legacy.affinity import namespaces_of, selects
 from kschedx.schedulers.shared.pair_counts import Match, PairCounts, conflicts
+
+
+def namespaces_of(term: AffinityTerm, owner_namespace: str) -> frozenset[str]:
+    """Return the namespaces that an affinity term lists, or `owner_namespace` if it has none."""
+    return term.namespaces or frozenset((owner_namespace,))
+
+
+def selects(term: AffinityTerm, owner_namespace: str, pod: PodView) -> bool:
+    """Return whether a term of a pod in `owner_namespace` selects `pod`, without a namespaceSelector."""
+    return pod.namespace in namespaces_of(term, owner_namespace) and term.selector.matches(
+        pod.labels
+    )
+
 
 Keys = tuple[str, ...]
 Labels = Mapping[str, str]

@@ -12,7 +12,7 @@ from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.schedulers.legacy.affinity import namespaces_of
+from kschedx.schedulers.legacy.predicates.match_inter_pod_affinity import namespaces_of
 from kschedx.schedulers.legacy.priorities.priority import MAX_PRIORITY, PriorityFunction
 
 Domains = Mapping[str, Mapping[str, int]]

@@ -49,6 +49,9 @@ class ResourceAllocationPriority(PriorityFunction):
 
     def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
         """Return the node's score, from 0 to 10, for this cpu and memory usage."""
+        return (self.rate_resource(cpu) + self.rate_resource(memory)) // 2
+
+    def rate_resource(self, usage: ResourceAllocation) -> int:
         raise NotImplementedError
 
 
@@ -57,14 +60,9 @@ class LeastRequested(ResourceAllocationPriority):
 
     name: ClassVar[str] = "LeastRequestedPriority"
 
-    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
-        return (_free(cpu) + _free(memory)) // 2
-
-
-def _free(usage: ResourceAllocation) -> int:
-    if usage.over:
-        return 0
-    return (usage.capacity - usage.requested) * MAX_PRIORITY // usage.capacity
+    def rate_resource(self, usage: ResourceAllocation) -> int:
+        free = usage.capacity - usage.requested
+        return 0 if usage.over else free * MAX_PRIORITY // usage.capacity
 
 
 class MostRequested(ResourceAllocationPriority):
@@ -72,12 +70,8 @@ class MostRequested(ResourceAllocationPriority):
 
     name: ClassVar[str] = "MostRequestedPriority"
 
-    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
-        return (_taken(cpu) + _taken(memory)) // 2
-
-
-def _taken(usage: ResourceAllocation) -> int:
-    return 0 if usage.over else usage.requested * MAX_PRIORITY // usage.capacity
+    def rate_resource(self, usage: ResourceAllocation) -> int:
+        return 0 if usage.over else usage.requested * MAX_PRIORITY // usage.capacity
 
 
 class BalancedResourceAllocation(ResourceAllocationPriority):
@@ -104,10 +98,7 @@ class RequestedToCapacityRatio(Record, ResourceAllocationPriority):
     name: ClassVar[str] = "RequestedToCapacityRatioPriority"
     shape: UtilizationShape = _FREE_IS_BEST
 
-    def rate(self, cpu: ResourceAllocation, memory: ResourceAllocation) -> int:
-        return (self._rate_resource(cpu) + self._rate_resource(memory)) // 2
-
-    def _rate_resource(self, usage: ResourceAllocation) -> int:
+    def rate_resource(self, usage: ResourceAllocation) -> int:
         if usage.over:
             return self.shape.at(MAX_UTILIZATION)
         free = (usage.capacity - usage.requested) * MAX_UTILIZATION // usage.capacity

@@ -6,7 +6,8 @@ Differences: a Service or controller with an invalid selector is ignored; upstre
 objects of that kind. Of several Services that select the pod, the first in the snapshot counts.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final
 
 from kschedx.api.record import Record
@@ -27,31 +28,23 @@ _Controller = ReplicationController | ReplicaSet | StatefulSet
 _CONTROLLERS: Final[Sequence[type[_Controller]]] = (ReplicationController, ReplicaSet, StatefulSet)
 
 
-class SelectorSpreadState(Record):
-    """The scoring state of SelectorSpread."""
+class _Siblings(Record):
+    """The pods to spread, and the groups of nodes to spread them over."""
 
     namespace: str
     selectors: Sequence[Selector]
-    zones: Mapping[str, tuple[str, str]]
-    """The (region, zone) of each node, by name. Nodes with neither label are left out."""
+    groups: Mapping[str, Hashable]
+    """Each node's group, such as its zone, by name. Nodes without the label are left out."""
+
+    def in_groups(self, counts: Mapping[str, int]) -> Mapping[Hashable, int]:
+        total = Counter[Hashable]()
+        for name, group in self.groups.items():
+            total[group] += counts[name]
+        return total
 
 
-class SelectorSpread(PriorityFunction):
-    """The priority that spreads the pods of a Service or controller over nodes and zones."""
-
-    name: ClassVar[str] = "SelectorSpreadPriority"
-
-    def prepare_score(
-        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
-    ) -> SelectorSpreadState:
-        places = {
-            node.name: (node.labels.get(BETA_REGION, ""), node.labels.get(BETA_ZONE, ""))
-            for node in nodes
-        }
-        zones = {name: place for name, place in places.items() if any(place)}
-        return SelectorSpreadState(pod.namespace, tuple(_selectors(pod, cluster)), zones)
-
-    def score(self, state: SelectorSpreadState, node: NodeView) -> int:
+class _Spreading(PriorityFunction):
+    def score(self, state: _Siblings, node: NodeView) -> int:
         """Count the node's pods that belong to the same Services or controllers as the new pod."""
         if not state.selectors:
             return 0
@@ -62,16 +55,30 @@ class SelectorSpread(PriorityFunction):
             for pod in node.pods
         )
 
-    def normalize(self, state: SelectorSpreadState, scores: Mapping[str, int]) -> Mapping[str, int]:
-        in_zone: dict[tuple[str, str], int] = {}
-        for name, zone in state.zones.items():
-            in_zone[zone] = in_zone.get(zone, 0) + scores[name]
+
+class SelectorSpread(_Spreading):
+    """The priority that spreads the pods of a Service or controller over nodes and zones."""
+
+    name: ClassVar[str] = "SelectorSpreadPriority"
+
+    def prepare_score(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> _Siblings:
+        places = {
+            node.name: (node.labels.get(BETA_REGION, ""), node.labels.get(BETA_ZONE, ""))
+            for node in nodes
+        }
+        zones = {name: place for name, place in places.items() if any(place)}
+        return _Siblings(pod.namespace, tuple(_selectors(pod, cluster)), zones)
+
+    def normalize(self, state: _Siblings, scores: Mapping[str, int]) -> Mapping[str, int]:
+        in_zone = state.in_groups(scores)
         max_on_node, max_in_zone = max(scores.values(), default=0), max(in_zone.values(), default=0)
         rated = {}
         for name, count in scores.items():
             rating = _rating(count, max_on_node)
-            if name in state.zones:
-                zone_rating = _rating(in_zone[state.zones[name]], max_in_zone)
+            if name in state.groups:
+                zone_rating = _rating(in_zone[state.groups[name]], max_in_zone)
                 rating = rating * (1 - _ZONE_SHARE) + _ZONE_SHARE * zone_rating
             rated[name] = int(rating)
         return rated
@@ -115,23 +122,7 @@ class ServiceSpreading(SelectorSpread):
     name: ClassVar[str] = "ServiceSpreadingPriority"
 
 
-class Groups(Record):
-    """The scoring state of ServiceAntiAffinity.
-
-    It holds the selector of the pods to spread. It also holds each feasible node's value for the
-    label to spread by, such as its zone.
-    """
-
-    namespace: str
-    selector: Selector
-    groups: Mapping[str, str]
-    """Each node's value for the label that pods are spread by, such as its zone.
-
-    Nodes without the label are left out.
-    """
-
-
-class ServiceAntiAffinity(Record, PriorityFunction):
+class ServiceAntiAffinity(Record, _Spreading):
     """The serviceAntiAffinity priority, which spreads a Service's pods by a node label."""
 
     name: ClassVar[str] = "ServiceAntiAffinityPriority"
@@ -139,34 +130,15 @@ class ServiceAntiAffinity(Record, PriorityFunction):
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
-    ) -> Groups:
+    ) -> _Siblings:
         service = next(services_of(pod, cluster.snapshot), None)
-        selector = NOTHING if service is None else from_labels(service.spec.selector)
+        selectors = () if service is None else (from_labels(service.spec.selector),)
         groups = {n.name: n.labels[self.label] for n in nodes if self.label in n.labels}
-        return Groups(pod.namespace, selector, groups)
+        return _Siblings(pod.namespace, selectors, groups)
 
-    def score(self, state: Groups, node: NodeView) -> int:
-        return sum(
-            pod.namespace == state.namespace
-            and not pod.terminating
-            and state.selector.matches(pod.labels)
-            for pod in node.pods
-        )
-
-    def normalize(self, state: Groups, scores: Mapping[str, int]) -> Mapping[str, int]:
-        in_group: dict[str, int] = {}
-        for name, group in state.groups.items():
-            in_group[group] = in_group.get(group, 0) + scores[name]
-        total = sum(scores.values())
+    def normalize(self, state: _Siblings, scores: Mapping[str, int]) -> Mapping[str, int]:
+        in_group, total = state.in_groups(scores), sum(scores.values())
         return {
-            name: _label_rating(in_group[state.groups[name]], total) if name in state.groups else 0
+            name: int(_rating(in_group[state.groups[name]], total)) if name in state.groups else 0
             for name in scores
         }
-
-
-def _label_rating(count: int, total: int) -> int:
-    """Convert a pod count to a score, from 10 for no pods down to 0 for `total` pods.
-
-    The floating point arithmetic is the same as upstream's.
-    """
-    return int(MAX_PRIORITY * ((total - count) / total)) if total else MAX_PRIORITY

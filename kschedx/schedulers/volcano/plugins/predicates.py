@@ -13,7 +13,7 @@ from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.room import TooManyPods
 from kschedx.engine.plugin import CycleError, FilterPlugin, NodeFilter
 from kschedx.engine.traces import Verdict
-from kschedx.schedulers.kube.plugins.inter_pod_affinity.plugin import InterPodAffinity
+from kschedx.schedulers.kube.plugins.inter_pod_affinity import InterPodAffinity
 from kschedx.schedulers.kube.plugins.node_affinity import NodeAffinity
 from kschedx.schedulers.kube.plugins.node_ports import NodePorts
 from kschedx.schedulers.kube.plugins.node_unschedulable import NodeUnschedulable

@@ -14,7 +14,7 @@ from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.engine.plugin import MAX_NODE_SCORE, CycleError, ScorePlugin
 from kschedx.schedulers.kube.plugins.image_locality import ImageLocality, images_of
-from kschedx.schedulers.kube.plugins.inter_pod_affinity.plugin import InterPodAffinity
+from kschedx.schedulers.kube.plugins.inter_pod_affinity import InterPodAffinity
 from kschedx.schedulers.kube.plugins.node_affinity import NodeAffinity
 from kschedx.schedulers.kube.plugins.node_resources_balanced_allocation import (
     NodeResourcesBalancedAllocation,

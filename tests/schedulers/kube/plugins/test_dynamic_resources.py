@@ -10,7 +10,7 @@ from kschedx.api.release import Release
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.devices import SearchTooLong
-from kschedx.schedulers.kube.devices import dead_ends
+from kschedx.schedulers.kube.devices import search as device_search
 from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources
 from tests.builders import cluster, node, pod, pod_view, rejections, scores, snapshot
@@ -87,7 +87,7 @@ def test_device_search_counts_the_steps_that_it_skips(
 
     ends = []
     for least in (1, 10**9):
-        monkeypatch.setattr(dead_ends, "_MIN_STEPS_TO_CACHE", least)
+        monkeypatch.setattr(device_search, "_MIN_STEPS_TO_CACHE", least)
         search = state.search(state.wanted, view.nodes["n1"], 10**9)
         ends.append((search.run(), search.steps))
 

@@ -38,15 +38,13 @@ from kschedx.engine.causes.claims import (
 from kschedx.engine.plugin import SKIP, ClaimFilter, CycleError, Prepared, ScorePlugin
 from kschedx.schedulers.kube.csi_migration import TranslationError
 from kschedx.schedulers.kube.plugin import KubePlugin
-from kschedx.schedulers.kube.plugins.volume_binding.bound_claims import (
+from kschedx.schedulers.kube.plugins.volume_binding.claims import (
     BoundClaim,
     BoundClaims,
-    is_bound,
-)
-from kschedx.schedulers.kube.plugins.volume_binding.waiting_claims import (
     ChosenVolumes,
     WaitingClaim,
     choose_volumes,
+    is_bound,
     waiting_claims,
 )
 from kschedx.schedulers.kube.resource_scoring import utilization_shape

@@ -18,8 +18,10 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 from kschedx.engine.plugin import CycleError
-from kschedx.schedulers.kube.plugins.pod_topology_spread.filtering import SpreadState
-from kschedx.schedulers.kube.plugins.pod_topology_spread.plugin import PodTopologySpread
+from kschedx.schedulers.kube.plugins.pod_topology_spread.plugin import (
+    PodTopologySpread,
+    SpreadState,
+)
 from tests.builders import cluster, node, pod, snapshot
 
 ZONE = "topology.kubernetes.io/zone"

@@ -22,7 +22,7 @@ from kschedx.engine.causes.neighbours import (
     RepelledByPod,
 )
 from kschedx.engine.plugin import CycleError
-from kschedx.schedulers.kube.plugins.inter_pod_affinity.plugin import InterPodAffinity
+from kschedx.schedulers.kube.plugins.inter_pod_affinity import InterPodAffinity
 from kschedx.schedulers.kube.wording import text_of
 from tests.builders import cluster, node, pod, snapshot
 

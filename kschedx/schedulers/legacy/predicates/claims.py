@@ -1,6 +1,9 @@
-"""CheckVolumeBinding: each claim of a pod needs a volume that the node can access.
+"""A pod's claims in 1.11, and CheckVolumeBinding: each needs a volume that the node can access.
 
-Upstream: pkg/controller/volume/persistentvolume/scheduler_binder.go (v1.11.10), FindPodVolumes.
+1.11 ignores generic ephemeral volumes.
+
+Upstream: pkg/scheduler/core/generic_scheduler.go, podPassesBasicChecks;
+pkg/controller/volume/persistentvolume/scheduler_binder.go (v1.11.10), FindPodVolumes.
 Differences: all claims that fail are reported. WaitForFirstConsumer classes never provision a
 volume, because the feature gate DynamicProvisioningScheduling is off in 1.11 and is not modelled.
 """
@@ -31,14 +34,42 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import (
     BindingModeNotSet,
+    ClaimBeingDeleted,
     ClaimNotBound,
+    ClaimNotFound,
     NoVolumeToBind,
     VolumeNotFound,
     VolumeOutOfReach,
 )
 from kschedx.engine.plugin import SKIP, ClaimFilter, Prepared
-from kschedx.schedulers.legacy.claims import claims_of
 from kschedx.snapshot.snapshot import Snapshot
+
+
+def claims_of(
+    pod: PodView, snapshot: Snapshot
+) -> Iterator[tuple[str, PersistentVolumeClaim | None]]:
+    """Yield ("namespace/name", claim) for each distinct claim that the pod uses.
+
+    The claim is None if it is not in the snapshot.
+    """
+    names = (v.persistent_volume_claim for v in pod.pod.spec.volumes)
+    for key in dict.fromkeys(f"{pod.namespace}/{own.claim_name}" for own in names if own):
+        yield key, snapshot.get(PersistentVolumeClaim, key)
+
+
+def unusable_claim(pod: PodView, snapshot: Snapshot) -> Cause | None:
+    """Return a cause for the pod's first claim that is missing or being deleted, or None.
+
+    The scheduler then evaluates no node.
+    """
+    for key, claim in claims_of(pod, snapshot):
+        if claim is None:
+            if snapshot.read(PersistentVolumeClaim, pod.namespace):
+                return ClaimNotFound(key)
+            return SnapshotLacks.named("PersistentVolumeClaim", key)
+        if claim.metadata.deletion_timestamp is not None:
+            return ClaimBeingDeleted(key)
+    return None
 
 
 @dataclass
