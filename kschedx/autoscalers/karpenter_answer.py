@@ -22,9 +22,8 @@ from kschedx.autoscalers.catalogue import Catalogue, node_class_of
 from kschedx.autoscalers.cluster_autoscaler import rejection
 from kschedx.autoscalers.karpenter import candidates, room
 from kschedx.autoscalers.karpenter.existing import StateNode, state_nodes
-from kschedx.autoscalers.karpenter.launched import node_of, node_of_claim
 from kschedx.autoscalers.karpenter.machines import UNPRICED, sort_by_price
-from kschedx.autoscalers.karpenter.planned import PlannedNode, Template
+from kschedx.autoscalers.karpenter.planned import PlannedNode, Template, node_of, node_of_claim
 from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings, Plan, plan, request_of
 from kschedx.autoscalers.karpenter.reasons import explain_refusal
 from kschedx.autoscalers.karpenter.refusals import (
@@ -114,7 +113,7 @@ class KarpenterAnswers:
             snapshot = self._cluster.snapshot.with_objects((unschedulable,))
             planned = self._plan(snapshot)
         base = ScaleUp(KARPENTER, "NodePool", notes=tuple(self._notes(planned, pod)))
-        node = next((own for own in planned.new if any(p.key == pod.key for p in own.pods)), None)
+        node = planned.new_node_for(pod)
         if node is not None:
             new, rejected = _new_node(node, pod), self._scheduler_rejection(node, pod)
             failed = launch_failure(node.template.node_pool)
@@ -198,8 +197,7 @@ class KarpenterAnswers:
         return next((own for own in nodes if own.name == name and not own.initialized), None)
 
     def _notes(self, planned: Plan, pod: Pod) -> Iterator[str]:
-        refused = planned.refused.get(pod.key)
-        reasons = tuple(refused.by_pool.values()) if refused is not None else ()
+        reasons = planned.refusals_of(pod).values()
         if not reasons or any(
             isinstance(reason, NoInstanceType | LimitReached) for reason in reasons
         ):
@@ -213,16 +211,15 @@ class KarpenterAnswers:
             )
             and not self._zones_unread(reason, planned.templates[name])
             and name not in self._catalogue.partial
-            for name, reason in (refused.by_pool if refused is not None else {}).items()
+            for name, reason in planned.refusals_of(pod).items()
         ):
             yield "Karpenter's own event lists three possible causes; the one above is the true one"
 
     def _answers(
         self, planned: Plan, pod: Pod, snapshot: Snapshot, limits: SearchLimits | None
     ) -> Iterator[GroupAnswer]:
-        refused = planned.refused.get(pod.key)
         request = request_of(pod, snapshot, self._settings)
-        for name, reason in (refused.by_pool if refused is not None else {}).items():
+        for name, reason in planned.refusals_of(pod).items():
             template = planned.templates[name]
             edits = _remedies(reason, template, request)
             problem = _NodePoolProblem(edits, pod, self._cluster, snapshot, self._plan)
@@ -325,7 +322,7 @@ class _NodePoolProblem(FixProblem[Trial]):
         (edit,) = trial.edits
         assert isinstance(edit, NodePoolEdit)
         node_pool = edit.apply_to_node_pool(self.snapshot.all(NodePool)[edit.node_pool])
-        if not _adds_node(self.make_plan(self.snapshot.with_objects((node_pool,))), self.pod):
+        if self.make_plan(self.snapshot.with_objects((node_pool,))).new_node_for(self.pod) is None:
             return None
         reason = harm(trial.edits, self.pod, self.cluster)
         effects = (f"{KARPENTER} would then add a node.",)
@@ -340,10 +337,6 @@ def _is_limited(reason: NodePoolRefusal) -> bool:
     return isinstance(reason, LimitReached) or (
         isinstance(reason, NoInstanceType) and bool(reason.left)
     )
-
-
-def _adds_node(planned: Plan, pod: Pod) -> bool:
-    return any(each.key == pod.key for node in planned.new for each in node.pods)
 
 
 def _may_offer(resource: str, amount: int, template: Template) -> bool:

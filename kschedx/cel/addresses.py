@@ -15,7 +15,7 @@ from typing import Final
 from kschedx.api.label_syntax import go_quote
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
-from kschedx.cel.values import Format, Optional, Url
+from kschedx.cel.values import Format, Optional, Url, is_valid
 
 _Address = IPv4Address | IPv6Address
 _Network = IPv4Network | IPv6Network
@@ -66,17 +66,6 @@ def _network(text: str) -> _Network:
     return network
 
 
-def _is_valid(parse: Callable[[str], object]) -> Callable[[str], bool]:
-    def valid(text: str) -> bool:
-        try:
-            parse(text)
-        except EvaluationError:
-            return False
-        return True
-
-    return valid
-
-
 def _has_ip(network: _Network, address: str | _Address) -> bool:
     return (_ip(address) if isinstance(address, str) else address) in network
 
@@ -114,7 +103,7 @@ _URL_TYPE: Final = "kubernetes.URL"
 _FORMAT: Final = "kubernetes.NamedFormat"
 FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
     (f"ip(string) {_IP}", _ip),
-    ("isIP(string) bool", _is_valid(_ip)),
+    ("isIP(string) bool", is_valid(_ip)),
     ("ip.isCanonical(string) bool", lambda text: str(_ip(text)) == text),
     (f"family({_IP};) int", lambda address: address.version),
     (f"isUnspecified({_IP};) bool", lambda address: address.is_unspecified),
@@ -123,7 +112,7 @@ FUNCTIONS: Final[tuple[tuple[str, Callable[..., object] | None], ...]] = (
     (f"isGlobalUnicast({_IP};) bool", None),
     (f"string({_IP}) string", str),
     (f"cidr(string) {_CIDR}", _network),
-    ("isCIDR(string) bool", _is_valid(_network)),
+    ("isCIDR(string) bool", is_valid(_network)),
     (f"containsIP({_CIDR}; string) bool | containsIP({_CIDR}; {_IP}) bool", _has_ip),
     (f"containsCIDR({_CIDR}; string) bool | containsCIDR({_CIDR}; {_CIDR}) bool", _has_network),
     (f"ip({_CIDR};) {_IP} | masked({_CIDR};) {_CIDR} | string({_CIDR}) string", None),

@@ -24,6 +24,7 @@ from kschedx.cel.values import (
     Semver,
     TypeValue,
     contains,
+    is_valid,
     type_name,
 )
 
@@ -111,17 +112,6 @@ def _operators() -> list[tuple[str, _Run | None]]:
 
 def _whole(value: object) -> Quantity:
     return value if isinstance(value, Quantity) else Quantity.whole(int(str(value)))
-
-
-def _valid(parse: Callable[..., object]) -> Callable[..., bool]:
-    def is_valid(*args: object) -> bool:
-        try:
-            parse(*args)
-        except EvaluationError:
-            return False
-        return True
-
-    return is_valid
 
 
 def _semver(text: str, normalize: bool = False) -> Semver:  # noqa: FBT001, FBT002 - as in CEL
@@ -238,9 +228,9 @@ FUNCTIONS: Final = _table(
     ("unwrapOpt(list(optional_type(V));) list(V)", _unwrap_optionals),
     # Quantities and versions
     ("quantity(string) kubernetes.Quantity", Quantity.parse),
-    ("isQuantity(string) bool", _valid(Quantity.parse)),
+    ("isQuantity(string) bool", is_valid(Quantity.parse)),
     ("sign(kubernetes.Quantity) int", lambda q: (q.nano > 0) - (q.nano < 0)),
-    ("isInteger(kubernetes.Quantity;) bool", _valid(Quantity.as_integer)),
+    ("isInteger(kubernetes.Quantity;) bool", is_valid(Quantity.as_integer)),
     ("asInteger(kubernetes.Quantity;) int", Quantity.as_integer),
     ("asApproximateFloat(kubernetes.Quantity;) double", Quantity.as_float),
     (
@@ -254,7 +244,7 @@ FUNCTIONS: Final = _table(
         lambda q, other: q.plus(_whole(other), -1),
     ),
     ("semver(string) kubernetes.Semver | semver(string, bool) kubernetes.Semver", _semver),
-    ("isSemver(string) bool | isSemver(string, bool) bool", _valid(_semver)),
+    ("isSemver(string) bool | isSemver(string, bool) bool", is_valid(_semver)),
     ("major(kubernetes.Semver;) int", lambda version: version.numbers[0]),
     ("minor(kubernetes.Semver;) int", lambda version: version.numbers[1]),
     ("patch(kubernetes.Semver;) int", lambda version: version.numbers[2]),

@@ -29,7 +29,7 @@ _TO_SORT: Final = "@sorted"
 def expand_macro(call: Call) -> Expr:
     """Expand a call if it is a macro, and otherwise return it unchanged.
 
-    Raises the exception `Mistake` if the macro is used incorrectly.
+    Raises SourceError if the macro is used incorrectly.
     """
     target, args = call.target, call.args
     if target is None:
@@ -39,8 +39,8 @@ def expand_macro(call: Call) -> Expr:
             return call
         name = _name(args[0], "cel.bind() variable names must be simple identifiers")
         return _expand_bind(call.place, name, args[1], args[2])
-    macro = _MACROS.get((call.function, len(args)))
-    return macro(call, target) if macro else call
+    macro, arities = _MACROS.get(call.function, (None, ()))
+    return macro(call, target) if macro and len(args) in arities else call
 
 
 def _name(node: Expr, problem: str) -> str:
@@ -180,25 +180,18 @@ def _opt_map(call: Call, target: Expr) -> Expr:
     return Call(place, tree.IF, None, (present, found, Call(place, "optional.none", None, ())))
 
 
-_MACROS: Final[dict[tuple[str, int], Callable[[Call, Expr], Expr]]] = {
-    ("all", 2): _all,
-    ("all", 3): _all,
-    ("exists", 2): _exists,
-    ("exists", 3): _exists,
-    ("exists_one", 2): _exists_one,
-    ("exists_one", 3): _exists_one,
-    ("existsOne", 2): _exists_one,
-    ("existsOne", 3): _exists_one,
-    ("map", 2): _map,
-    ("map", 3): _map,
-    ("filter", 2): _filter,
-    ("transformList", 3): _transform_list,
-    ("transformList", 4): _transform_list,
-    ("transformMap", 3): _transform_map,
-    ("transformMap", 4): _transform_map,
-    ("transformMapEntry", 3): _transform_map,
-    ("transformMapEntry", 4): _transform_map,
-    ("sortBy", 2): _sort_by,
-    ("optMap", 2): _opt_map,
-    ("optFlatMap", 2): _opt_map,
+_MACROS: Final[dict[str, tuple[Callable[[Call, Expr], Expr], tuple[int, ...]]]] = {
+    "all": (_all, (2, 3)),
+    "exists": (_exists, (2, 3)),
+    "exists_one": (_exists_one, (2, 3)),
+    "existsOne": (_exists_one, (2, 3)),
+    "map": (_map, (2, 3)),
+    "filter": (_filter, (2,)),
+    "transformList": (_transform_list, (3, 4)),
+    "transformMap": (_transform_map, (3, 4)),
+    "transformMapEntry": (_transform_map, (3, 4)),
+    "sortBy": (_sort_by, (2,)),
+    "optMap": (_opt_map, (2,)),
+    "optFlatMap": (_opt_map, (2,)),
 }
+"""The function that expands each macro, and the numbers of arguments that make a call a macro."""

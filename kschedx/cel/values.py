@@ -12,6 +12,7 @@ Differences: all quantities of more than 100 digits are treated as equal. In Kub
 from __future__ import annotations
 
 import math
+from collections.abc import Callable
 from decimal import Decimal
 from functools import lru_cache
 from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
@@ -78,6 +79,19 @@ class Format(Record):
 def fits_int64(number: int) -> bool:
     """Return whether the number fits into a signed 64-bit integer."""
     return -(1 << 63) <= number < 1 << 63
+
+
+def is_valid(parse: Callable[..., object]) -> Callable[..., bool]:
+    """Turn a function that parses, such as quantity(), into one that tests, such as isQuantity()."""
+
+    def test(*args: object) -> bool:
+        try:
+            parse(*args)
+        except EvaluationError:
+            return False
+        return True
+
+    return test
 
 
 class Quantity(Record):

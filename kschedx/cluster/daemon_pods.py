@@ -157,7 +157,7 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
             running = next((pod for pod in like.pods if _set_of(pod.pod) == key), None)
             priority = running.pod.spec.priority if running is not None else None
             spec = replace(item.spec.template.spec, node_name=node.name, priority=priority)
-            yield Pod(metadata=metadata, spec=spec).with_containers(_default_requests_to_limits)
+            yield Pod(metadata=metadata, spec=spec).with_containers(default_requests_to_limits)
     for other in like.pods:
         owner = other.pod.metadata.controller
         if owner is not None and (key := _set_of(other.pod)) and key not in sets:
@@ -182,7 +182,7 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
             yield replace(pod, metadata=metadata)
 
 
-def _default_requests_to_limits(container: Container) -> Container:
+def default_requests_to_limits(container: Container) -> Container:
     """Default the container's missing requests to its limits, as the API server does."""
     own = container.resources
     return replace(container, resources=replace(own, requests={**own.limits, **own.requests}))

@@ -22,6 +22,7 @@ from kschedx.autoscalers.karpenter.requirements import (
     intersect_requirements,
 )
 from kschedx.ecosystem.karpenter import CAPACITY_TYPE, INITIALIZED, INSTANCE_TYPE, REGISTERED
+from tests.conformance.karpenter_messages import kind_of, texts_of
 from tests.loading import read_text
 
 
@@ -54,7 +55,7 @@ def replay_line(line: bytes) -> dict[str, Any]:
     outcome = {
         "existing": {node: sorted(p.key for p in pods) for node, pods in found.existing.items()},
         "new": [_new_node(node, _shares_relaxation(node, found.new)) for node in found.new],
-        "errors": {pod: _error(refused) for pod, refused in found.refused.items()},
+        "errors": {pod: _error(refused, before[pod]) for pod, refused in found.refused.items()},
         "relaxed": relaxed,
     }
     return {
@@ -83,7 +84,7 @@ def _new_node(node: PlannedNode, relaxed_choice: bool) -> dict[str, Any]:
         "instanceTypes": [machine.name for machine in machines],
         "price": 3.4028234663852886e38 if price == UNPRICED else price,
         "requirements": {
-            own.key: own.terms()
+            own.key: _terms(own)
             for own in _claim_requirements(node)
             if own.key not in (REGISTERED, INITIALIZED)
         },
@@ -107,15 +108,23 @@ def _claim_requirements(node: PlannedNode) -> list[KarpenterRequirement]:
     return list(intersect_requirements(node.requirements, more).values())
 
 
-def _error(refused: NodePoolRefusals) -> dict[str, Any]:
+def _terms(own: KarpenterRequirement) -> list[str]:
+    """The requirement as it would appear in a NodeClaim: ["In a,b"], or one text for each bound."""
+    choice = f" (minValues {own.min_values})" if own.min_values is not None else ""
+    bounds = (("Gte", own.at_least), ("Lte", own.at_most))
+    terms = [f"{operator}{choice} {n}" for operator, n in bounds if n is not None]
+    return terms or [f"{own.operator}{choice} {','.join(sorted(own.values))}".strip()]
+
+
+def _error(refused: NodePoolRefusals, pod: Pod) -> dict[str, Any]:
     if refused.overall is not None:
-        return {"text": refused.message, "kind": refused.overall.kind}
+        return {"text": str(refused.overall), "kind": kind_of(refused.overall)}
     by_pool = []
     for name, reason in refused.by_pool.items():
         entry: dict[str, Any] = {
             "nodePool": name,
-            "kind": reason.kind,
-            "texts": list(reason.texts()),
+            "kind": kind_of(reason),
+            "texts": texts_of(reason, pod),
         }
         if isinstance(reason, NoInstanceType):
             passed = _passed(reason.tests) | ({"minValues": True} if reason.too_few_values else {})
@@ -123,7 +132,8 @@ def _error(refused: NodePoolRefusals) -> dict[str, Any]:
         by_pool.append(entry)
     kinds = [entry["kind"] for entry in by_pool]
     kind = next((own for own in ("reservedCapacity", "instanceTypes") if own in kinds), kinds[0])
-    return {"text": refused.message, "kind": kind, "nodePools": by_pool}
+    message = "; ".join(text for entry in by_pool for text in entry["texts"])
+    return {"text": message, "kind": kind, "nodePools": by_pool}
 
 
 def _passed(tests: PassedChecks) -> dict[str, bool]:

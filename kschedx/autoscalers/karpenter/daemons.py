@@ -4,28 +4,23 @@ Upstream: sigs.k8s.io/karpenter pkg/utils/daemonset/daemonset.go,
 pkg/controllers/provisioning/{provisioner,scheduling/scheduler}.go (v1.15.0), buildDaemonOverheadGroups.
 """
 
-from collections.abc import Collection, Iterable, Sequence
-from typing import Final
+from collections.abc import Collection, Iterable
 
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import ObjectMeta
-from kschedx.api.node import PREFER_NO_SCHEDULE
-from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, Toleration
+from kschedx.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import clash, mismatch
 from kschedx.autoscalers.karpenter.existing import StateNode
-from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
-from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
-from kschedx.autoscalers.karpenter.market import DaemonOverheadGroup
-from kschedx.autoscalers.karpenter.relaxation import without_first_term
+from kschedx.autoscalers.karpenter.machines import DaemonOverheadGroup, ParsedInstanceType
+from kschedx.autoscalers.karpenter.request import ANY_PREFERENCE, without_first_term
 from kschedx.autoscalers.karpenter.requirements import Requirements, of_labels, of_pod
 from kschedx.autoscalers.karpenter.topology import untolerated_taints
+from kschedx.cluster.daemon_pods import default_requests_to_limits
 from kschedx.ecosystem.karpenter import well_known
 from kschedx.snapshot.snapshot import Snapshot
-
-_ANY_PREFERENCE: Final = Toleration(operator="Exists", effect=PREFER_NO_SCHEDULE)
 
 
 class DaemonPods:
@@ -68,12 +63,12 @@ class DaemonPods:
             ]
             key = tuple(sorted(pod.key for pod in here))
             by_daemons.setdefault(key, ([], here))[0].append(machine)
-        return tuple(_group(group_machines, pods) for group_machines, pods in by_daemons.values())
+        return tuple(DaemonOverheadGroup.of(*own) for own in by_daemons.values())
 
     def _add_toleration(self, index: int) -> Pod:
         pod = self._pods[index]
-        if _ANY_PREFERENCE not in pod.spec.tolerations:
-            pod = pod.with_spec(tolerations=(*pod.spec.tolerations, _ANY_PREFERENCE))
+        if ANY_PREFERENCE not in pod.spec.tolerations:
+            pod = pod.with_spec(tolerations=(*pod.spec.tolerations, ANY_PREFERENCE))
             self._pods[index] = pod
         return pod
 
@@ -113,14 +108,6 @@ def _creation_time(pod: Pod) -> str:
     return pod.metadata.creation_timestamp or ""
 
 
-def _group(machines: Sequence[ParsedInstanceType], pods: Sequence[Pod]) -> DaemonOverheadGroup:
-    units: dict[str, str] = {}
-    for pod in pods:
-        units = {**room.units_of(pod), **units}
-    needs = room.total(*map(room.requests_of, pods))
-    return DaemonOverheadGroup(frozenset(machines), needs, units, HostPortUsage(pods))
-
-
 def _pod_of(daemon_set: DaemonSet, running: Pod | None) -> Pod:
     """Return the DaemonSet's running pod if one is given, or else a pod from its template.
 
@@ -129,16 +116,10 @@ def _pod_of(daemon_set: DaemonSet, running: Pod | None) -> Pod:
     template = daemon_set.spec.template.spec
     pod = running or Pod(
         metadata=ObjectMeta(name=daemon_set.name, namespace=daemon_set.namespace), spec=template
-    ).with_containers(_limits_as_requests)
+    ).with_containers(default_requests_to_limits)
     wanted = template.node_affinity
     if wanted is None or wanted.required is None:
         return pod
     affinity = pod.spec.affinity or Affinity()
     nodes = replace(affinity.node_affinity or NodeAffinity(), required=wanted.required)
     return pod.with_spec(affinity=replace(affinity, node_affinity=nodes))
-
-
-def _limits_as_requests(container: Container) -> Container:
-    resources = container.resources
-    requests = {**resources.limits, **resources.requests}
-    return replace(container, resources=replace(resources, requests=requests))

@@ -1,18 +1,23 @@
-"""Instance types with their offerings and prices, and checks against a node's requirements.
+"""Instance types with their offerings and prices, and their filtering for a planned node.
 
 Upstream: sigs.k8s.io/karpenter pkg/cloudprovider/types.go,
 pkg/controllers/provisioning/scheduling/nodeclaim.go filterInstanceTypesByRequirements (v1.15.0).
 """
 
 import math
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from functools import lru_cache
-from typing import Final
+from typing import Final, Self
 
 from kschedx.api import karpenter as api
+from kschedx.api.pod import Pod
 from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record
-from kschedx.autoscalers.karpenter.compatibility import mismatch
+from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.compatibility import clash, mismatch
+from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
+from kschedx.autoscalers.karpenter.refusals import NoInstanceType, PassedChecks
+from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
     Requirements,
@@ -26,6 +31,7 @@ from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter import (
     CAPACITY_TYPE,
     CORE,
+    HOSTNAME,
     INSTANCE_TYPE,
     INSTANCE_TYPE_LABELS,
     RESERVATION,
@@ -189,3 +195,116 @@ def unmet_min_values(
         if len(offered) < requirement.min_values:
             missing[key] = len(offered)
     return missing
+
+
+class DaemonOverheadGroup(Record):
+    """A group of instance types that would run the same DaemonSets."""
+
+    machines: frozenset[ParsedInstanceType]
+    pods: Sequence[Pod]
+    needs: ResourceAmounts
+    ports: HostPortUsage
+
+    @classmethod
+    def of(cls, machines: Iterable[ParsedInstanceType], pods: Sequence[Pod] = ()) -> Self:
+        needs = room.total(*map(room.requests_of, pods))
+        return cls(frozenset(machines), pods, needs, HostPortUsage(pods))
+
+
+class Load(Record):
+    """The DaemonSet overhead and pod requests that a planned node has to accommodate."""
+
+    daemons: tuple[DaemonOverheadGroup, ...]
+    taken: ResourceAmounts
+    """The total requests of the pods that are already assigned to the node."""
+    request: PodToProvision | None = None
+    """The pod to add to the node next.
+
+    It is None when a NodePool's instance types are checked without any pod.
+    """
+
+
+class InstanceTypeFilter:
+    """Filters the instance types that Karpenter can choose from, and caches the matches."""
+
+    def __init__(self, machines: Sequence[ParsedInstanceType]) -> None:
+        self._machines = machines
+        self._cache: dict[
+            frozenset[KarpenterRequirement],
+            tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]],
+        ] = {}
+
+    def _compatible_types(
+        self, requirements: Requirements
+    ) -> tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]]:
+        """Return two sets of instance types that match the requirements.
+
+        The types in the first set have matching labels. Those in the second have a matching
+        offering.
+        """
+        key = frozenset(own for label, own in requirements.items() if label != HOSTNAME)
+        cached = self._cache.get(key)
+        if cached is None:
+            suit = (own for own in self._machines if clash(own.requirements, requirements) is None)
+            sold = (own for own in self._machines if own.has_offering(requirements))
+            cached = self._cache[key] = frozenset(suit), frozenset(sold)
+        return cached
+
+    def choose(
+        self,
+        machines: frozenset[ParsedInstanceType],
+        requirements: Requirements,
+        load: Load,
+        *,
+        relax_min_values: bool,
+    ) -> tuple[frozenset[ParsedInstanceType], Mapping[str, int]] | NoInstanceType:
+        """Return the instance types in `machines` that Karpenter could launch for a new node.
+
+        A type must meet `requirements`, be available and be large enough for `load`. Together, the
+        types must offer as many distinct label values as `minValues` demands, unless
+        `relax_min_values` is set.
+
+        On success, the result is (types, unmet). `unmet` maps each label that misses its
+        `minValues` to the number of values on offer. On failure, the result is a NoInstanceType
+        that says why.
+        """
+        pod = load.request.pod if load.request is not None else None
+        needs = room.total(load.taken, load.request.needs if load.request is not None else {})
+        tried: set[ParsedInstanceType] = set()
+        fit: set[ParsedInstanceType] = set()
+        groups = [own for own in load.daemons if pod is None or not own.ports.conflict(pod)]
+        for group in groups:
+            whole = room.total(needs, group.needs)
+            here = group.machines & machines
+            tried |= here
+            fit.update(item for item in here if room.fits(whole, item.allocatable))
+        suit, sold = self._compatible_types(requirements)
+        able = suit & sold & fit
+        choice = unmet_min_values(able, requirements)
+        if able and (relax_min_values or not choice):
+            return able, choice
+        tested = suit & tried, sold & tried, fit & sold
+        return NoInstanceType(
+            _tests(*tested),
+            {label: item for label, item in requirements.items() if label != HOSTNAME},
+            load.request.needs if load.request is not None else {},
+            tuple(group.pods for group in groups),
+            () if relax_min_values else tuple(sorted(choice)),
+        )
+
+
+def _tests(
+    suit: Set[ParsedInstanceType], sold: Set[ParsedInstanceType], fit: Set[ParsedInstanceType]
+) -> PassedChecks:
+    """Record which of Karpenter's checks at least one instance type has passed.
+
+    `suit` holds the types whose labels match. `sold` holds the types that are offered in an allowed
+    zone and capacity type. `fit` holds the types in `sold` that are also large enough.
+    """
+    return PassedChecks(
+        requirements_met=bool(suit),
+        fits=bool(fit),
+        has_offering=bool(sold),
+        requirements_and_offering=bool((suit & sold) - fit),
+        fits_and_offering=bool(fit - suit),
+    )

@@ -1,21 +1,34 @@
-"""A node that Karpenter plans to create.
+"""A node that Karpenter plans to create, the reservations that it holds, and the Node that it becomes.
 
 Each pod that is added to it can rule out some of its possible instance types.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{nodeclaim,
-nodeclaimtemplate}.go (v1.15.0).
+nodeclaimtemplate,reservationmanager}.go, pkg/cloudprovider (v1.15.0).
+Differences: spot instances are chosen by price alone. AWS also considers how much spare capacity
+each type has.
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Mapping
 
-from kschedx.api.karpenter import NodePool
+from kschedx.api.karpenter import NodeClaim, NodePool
+from kschedx.api.meta import ObjectMeta
+from kschedx.api.node import Node, NodeSpec, NodeStatus
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import mismatch
-from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
-from kschedx.autoscalers.karpenter.market import DaemonOverheadGroup, InstanceTypeFilter, Load
+from kschedx.autoscalers.karpenter.machines import (
+    DaemonOverheadGroup,
+    InstanceTypeFilter,
+    Load,
+    ParsedInstanceType,
+    sort_by_price,
+)
 from kschedx.autoscalers.karpenter.refusals import (
+    RESERVATION_LOST,
+    RESERVATIONS_FULL,
+    RESERVED_BY_ANOTHER,
+    Deferred,
     Incompatible,
     NodePoolRefusal,
     TooManyVolumes,
@@ -30,11 +43,13 @@ from kschedx.autoscalers.karpenter.requirements import (
     of_labels,
     of_selector,
 )
-from kschedx.autoscalers.karpenter.reservations import Reservations
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.topology import Topology, untolerated_taints
 from kschedx.autoscalers.karpenter.volumes import ClaimsByDriver, merge_claims
 from kschedx.ecosystem.karpenter import (
+    ALIASES,
+    AZURE_DISK_ZONE,
+    AZURE_NO_ZONE,
     CAPACITY_TYPE,
     HOSTNAME,
     INITIALIZED,
@@ -45,6 +60,62 @@ from kschedx.ecosystem.karpenter import (
     RESERVED,
     well_known,
 )
+
+
+class Reservations:
+    """The free capacity of each reservation, and the reservations that planned nodes hold."""
+
+    def __init__(self, machines: Iterable[ParsedInstanceType]) -> None:
+        self._free: dict[str, int] = {}
+        self._held: dict[str, frozenset[str]] = {}
+        for offering in (own for machine in machines for own in machine.offerings):
+            if offering.reservation:
+                free = self._free.get(offering.reservation, offering.reserved)
+                self._free[offering.reservation] = min(free, offering.reserved)
+
+    def held_by(self, host: str) -> frozenset[str]:
+        return self._held.get(host, frozenset())
+
+    def available_to(
+        self, host: str, machines: Iterable[ParsedInstanceType], requirements: Requirements
+    ) -> frozenset[str] | Deferred:
+        """Return the IDs of the capacity reservations that the planned node `host` can use.
+
+        The result is empty if the node needs no reservation. If the node needs one but none is
+        free, return a Deferred, which says why the pod has to wait.
+        """
+        if not self._free:
+            return frozenset()
+        exists = full = has_unreserved_offering = False
+        reservable = set()
+        own = self.held_by(host)
+        for offering in (own for machine in machines for own in machine.offerings):
+            if not offering.available or not offering.is_compatible(requirements):
+                continue
+            if not offering.reservation:
+                has_unreserved_offering = True
+            elif offering.reserved == 0:
+                full = True
+            else:
+                exists = True
+                if offering.reservation in own or self._free[offering.reservation] > 0:
+                    reservable.add(offering.reservation)
+        if exists and not reservable:
+            return Deferred(RESERVED_BY_ANOTHER)
+        if full and not exists and not has_unreserved_offering:
+            return Deferred(RESERVATIONS_FULL)
+        if own and not reservable:
+            return Deferred(RESERVATION_LOST)
+        return frozenset(reservable)
+
+    def hold(self, host: str, reservations: frozenset[str]) -> None:
+        """Make the planned node hold exactly these reservations, releasing any others."""
+        held = self.held_by(host)
+        for reservation in held - reservations:
+            self._free[reservation] += 1
+        for reservation in reservations - held:
+            self._free[reservation] -= 1
+        self._held[host] = reservations
 
 
 class Template(Record, eq=False):
@@ -249,3 +320,65 @@ def _too_many(machines: Collection[ParsedInstanceType], volumes: ClaimsByDriver)
         if all(count > limit for limit in limits):
             return TooManyVolumes(driver, count, max(limits))
     return TooManyVolumes()
+
+
+def node_of(planned: PlannedNode, name: str) -> Node:
+    """Return the Ready Node object that would result from a node that Karpenter plans.
+
+    The cheapest of the possible instance types is used.
+    """
+    wanted = planned.requirements
+    machine = sort_by_price(planned.machines, wanted)[0]
+    offerings = [own for own in machine.offerings if own.launchable and own.is_compatible(wanted)]
+    offering = min(offerings, key=lambda own: (own.price, str(own.requirements)))
+    decided = intersect_requirements(
+        intersect_requirements(wanted, machine.requirements.values()),
+        offering.requirements.values(),
+    )
+    labels = {
+        key: min(own.values)
+        for key, own in sorted(decided.items())
+        if own.values and not own.complement
+    }
+    labels |= _aliases(labels, planned.template.node_pool.provider)
+    return Node(
+        metadata=ObjectMeta(name=name, labels={**labels, HOSTNAME: name}),
+        spec=NodeSpec(taints=planned.template.node_pool.spec.template.spec.taints),
+        status=NodeStatus(
+            capacity=_quantities(machine.capacity), allocatable=_quantities(machine.allocatable)
+        ),
+    )
+
+
+def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
+    """Return extra node labels that duplicate a value in `labels` under another key.
+
+    The kubelet and the cloud provider's disk driver add such labels, for example for the zone.
+    """
+    others = {label for own in PROVIDERS.values() for label in own.zone_labels}
+    others -= set(PROVIDERS[provider].zone_labels)
+    aliases = {
+        name: labels[own] for name, own in ALIASES.items() if own in labels and name not in others
+    }
+    if aliases.get(AZURE_DISK_ZONE) == AZURE_NO_ZONE:
+        aliases[AZURE_DISK_ZONE] = ""
+    return aliases
+
+
+def node_of_claim(claim: NodeClaim) -> Node:
+    """Return the Ready node that the NodeClaim becomes once it has started."""
+    labels = {
+        **claim.metadata.labels,
+        HOSTNAME: claim.name,
+        REGISTERED: "true",
+        INITIALIZED: "true",
+    }
+    return Node(
+        metadata=ObjectMeta(name=claim.name, labels=labels),
+        spec=NodeSpec(provider_id=claim.status.provider_id, taints=claim.spec.taints),
+        status=NodeStatus(capacity=claim.status.capacity, allocatable=claim.status.allocatable),
+    )
+
+
+def _quantities(amounts: ResourceAmounts) -> dict[str, str | int | float]:
+    return {name: room.to_quantity(name, value) for name, value in amounts.items()}

@@ -7,7 +7,7 @@ This happens only with more than 12 planned nodes.
 """
 
 from collections import deque
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from itertools import count
 from typing import Final
 
@@ -20,16 +20,18 @@ from kschedx.api.record import Record, field, replace
 from kschedx.autoscalers.karpenter import candidates, room
 from kschedx.autoscalers.karpenter.daemons import DaemonPods
 from kschedx.autoscalers.karpenter.existing import ExistingNode, StateNode, sort_nodes, state_nodes
-from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
 from kschedx.autoscalers.karpenter.machines import (
+    DaemonOverheadGroup,
+    InstanceTypeFilter,
+    Load,
     ParsedInstanceType,
     sort_by_price,
     unmet_min_values,
 )
-from kschedx.autoscalers.karpenter.market import DaemonOverheadGroup, InstanceTypeFilter, Load
 from kschedx.autoscalers.karpenter.planned import (
     Fit,
     PlannedNode,
+    Reservations,
     SharedPassState,
     Template,
     template_requirements,
@@ -45,10 +47,8 @@ from kschedx.autoscalers.karpenter.refusals import (
     NodePoolRefusals,
     NoInstanceType,
 )
-from kschedx.autoscalers.karpenter.relaxation import relax
-from kschedx.autoscalers.karpenter.request import PodToProvision
+from kschedx.autoscalers.karpenter.request import PodToProvision, relax
 from kschedx.autoscalers.karpenter.requirements import of_pod
-from kschedx.autoscalers.karpenter.reservations import Reservations
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.topology import Domains, PodOnExistingNode, Topology
 from kschedx.autoscalers.karpenter.volumes import claims_by_driver, topology_alternatives
@@ -96,6 +96,13 @@ class Plan(Record):
     templates: Mapping[str, Template] = field(default_factory=dict)
     """The usable NodePools with the instance types that they allow, by name."""
 
+    def new_node_for(self, pod: Pod) -> PlannedNode | None:
+        return next((own for own in self.new if any(p.key == pod.key for p in own.pods)), None)
+
+    def refusals_of(self, pod: Pod) -> Mapping[str, NodePoolRefusal]:
+        """Return why each NodePool adds no node for the pod, by NodePool name."""
+        return self.refused[pod.key].by_pool if pod.key in self.refused else {}
+
 
 def plan(
     snapshot: Snapshot,
@@ -124,47 +131,37 @@ def plan(
         for pod in own.pods
         if candidates.is_reschedulable(pod, snapshot)
     ]
+    pools = snapshot.all(NodePool).values()
     skipped = {
         own.name: why
-        for own in _pools(snapshot)
+        for own in pools
         if (why := candidates.skip_reason(own))
         and (waiting or why != candidates.NOT_READY)  # it asks only if there is a pod to place
     }
-    node_pools = candidates.sort_node_pools(
-        own for own in _pools(snapshot) if own.name not in skipped
+    node_pools = candidates.sort_node_pools(own for own in pools if own.name not in skipped)
+    claims = snapshot.all(NodeClaim).values()
+    unplanned = Plan(
+        tuple(own.name for own in node_pools),
+        skipped,
+        rejected,
+        tuple(sorted(passed_over)),
+        waits_for_launch=any(not claim.status.provider_id for claim in claims),
     )
-    common = {
-        "rejected": rejected,
-        "not_considered": tuple(sorted(passed_over)),
-        "waits_for_launch": any(
-            not claim.status.provider_id for claim in snapshot.all(NodeClaim).values()
-        ),
-    }
     if not node_pools or not waiting:
-        refused = (
-            {}
-            if node_pools
-            else {pod.key: NodePoolRefusals(overall=NO_NODE_POOLS) for pod in waiting}
-        )
-        names = tuple(own.name for own in node_pools)
-        return Plan(names, skipped, refused=refused, **common)  # type: ignore[arg-type]
+        refused = {pod.key: NodePoolRefusals(overall=NO_NODE_POOLS) for pod in waiting}
+        return replace(unplanned, refused=refused)
     start = _PassInput(snapshot, nodes, node_pools, waiting)
     run = _Pass(start, machines, settings)
-    skipped |= run.skipped
     refused = run.solve(waiting, on_progress)
-    return Plan(
-        tuple(own.name for own in node_pools if own.name not in skipped),
-        skipped,
+    return replace(
+        unplanned,
+        node_pools=tuple(own.name for own in run.templates),
+        skipped=skipped | run.skipped,
         existing={node.name: tuple(node.pods) for node in run.existing if node.pods},
         new=tuple(run.planned),
         refused=refused,
         templates={own.name: own for own in run.templates},
-        **common,  # type: ignore[arg-type]
     )
-
-
-def _pools(snapshot: Snapshot) -> Iterable[NodePool]:
-    return snapshot.all(NodePool).values()
 
 
 class _PassInput(Record):
@@ -249,7 +246,7 @@ class _Pass:
             if pod.key not in moving
         ]
         topology = Topology(
-            Domains(start.node_pools, lambda own: sold[own.name]),
+            Domains(start.node_pools, sold),
             placed,
             [(own.labels, own.node.spec.taints) for own in staying if own.node is not None],
             {own.name: own.metadata.labels for own in self._snapshot.all(Namespace).values()},
@@ -266,7 +263,7 @@ class _Pass:
             self.skipped[node_pool.name] = candidates.NO_INSTANCE_TYPES
             return None
         requirements = template_requirements(node_pool)
-        everything = Load((DaemonOverheadGroup(frozenset(machines), {}, {}, HostPortUsage()),), {})
+        everything = Load((DaemonOverheadGroup.of(machines),), {})
         relax_min_values = not self._settings.strict_min_values
         able = self._shared.market.choose(
             frozenset(machines), requirements, everything, relax_min_values=relax_min_values

@@ -27,7 +27,7 @@ from kschedx.autoscalers.karpenter.refusals import (
     Untolerated,
 )
 from kschedx.autoscalers.karpenter.request import PodToProvision
-from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement
+from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, Requirements
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.ecosystem.karpenter import CAPACITY_TYPE, ZONE
 
@@ -118,11 +118,7 @@ def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodT
     """
     if refusal.too_few_values:
         return f"there is too little choice for minValues of {join_names(refusal.too_few_values)}"
-    wanted = {
-        key: own
-        for key, own in refusal.requirements.items()
-        if isinstance(own, KarpenterRequirement)
-    }
+    wanted = refusal.requirements
     suit = [own for own in template.machines if clash(own.requirements, wanted) is None]
     if not suit:
         return _unmet(wanted.values(), template.machines)
@@ -157,7 +153,7 @@ def _format_requirement(requirement: KarpenterRequirement) -> str:
 
 
 def _describe_missing_offering(
-    wanted: dict[str, KarpenterRequirement], machines: Collection[ParsedInstanceType]
+    wanted: Requirements, machines: Collection[ParsedInstanceType]
 ) -> str:
     kinds = wanted[CAPACITY_TYPE].values if CAPACITY_TYPE in wanted else ()
     zones = wanted[ZONE].values if ZONE in wanted else frozenset()

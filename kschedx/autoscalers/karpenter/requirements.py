@@ -93,16 +93,6 @@ class KarpenterRequirement(Record):
             return NOT_IN if self.values else EXISTS
         return IN if self.values else DOES_NOT_EXIST
 
-    def terms(self) -> list[str]:
-        """Format the requirement as it would appear in a NodeClaim, such as ["In a,b"].
-
-        A requirement with numeric bounds gives one string for each bound.
-        """
-        choice = f" (minValues {self.min_values})" if self.min_values is not None else ""
-        bounds = ((_AT_LEAST, self.at_least), (_AT_MOST, self.at_most))
-        terms = [f"{operator}{choice} {n}" for operator, n in bounds if n is not None]
-        return terms or [f"{self.operator}{choice} {','.join(sorted(self.values))}".strip()]
-
     def __str__(self) -> str:
         """Format the requirement as Karpenter's messages do."""
         return f"{self.key} {self.condition()}"

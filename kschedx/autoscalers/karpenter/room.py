@@ -1,27 +1,22 @@
 """Resource arithmetic as Karpenter does it, with exact amounts in thousandths.
 
 Upstream: sigs.k8s.io/karpenter pkg/utils/resources/resources.go (v1.15.0).
-Differences: a sum is printed in the unit of its first non-zero term.
 """
 
-import json
 from collections.abc import Iterable, Mapping
 from typing import Final
 
 from kschedx.api import quantity
-from kschedx.api.pod import Pod, ResourceList
-from kschedx.api.quantity import PODS, format_as_stored, suffix_of
+from kschedx.api.pod import Pod
+from kschedx.api.quantity import PODS
 from kschedx.cluster.accounting import Accounting, pod_requests
 
 NODES: Final = "nodes"
 """The name of the pseudo-resource by which a NodePool limits its number of nodes."""
 _ACCOUNTING: Final = Accounting()
-_EXPONENT: Final = "e1"
 
 ResourceAmounts = Mapping[str, int]
 """Resource amounts in thousandths, by resource name."""
-Units = Mapping[str, str]
-"""The unit suffix with which each resource is printed, by resource name."""
 
 
 def total(*amounts: ResourceAmounts) -> dict[str, int]:
@@ -69,20 +64,6 @@ def requests_of(pod: Pod) -> dict[str, int]:
     return {**pod_requests(pod, _ACCOUNTING, use_status=True), PODS: 1000}
 
 
-def units_of(pod: Pod) -> dict[str, str]:
-    """Return the unit suffix that the pod's spec uses for each resource."""
-    spec = pod.spec
-    written: list[ResourceList] = [
-        container.resources.requests for container in (*spec.containers, *spec.init_containers)
-    ]
-    written.append(spec.overhead)
-    units: dict[str, str] = {PODS: _EXPONENT}
-    for amounts in written:
-        for name, written_as in amounts.items():
-            units.setdefault(name, suffix_of(written_as))
-    return units
-
-
 def format_amount(resource: str, value: int) -> str:
     """Format an amount, given in thousandths, for display to users."""
     return quantity.show(resource, quantity.from_thousandths(resource, value))
@@ -94,11 +75,3 @@ def to_quantity(resource: str, value: int) -> str:
     `value` is in thousandths. The result is never rounded down.
     """
     return quantity.exact(resource, quantity.from_thousandths(resource, value))
-
-
-def show(amounts: ResourceAmounts, units: Units) -> str:
-    """Format resource amounts as the JSON object that Karpenter's messages contain."""
-    if not amounts:
-        return "{}"
-    texts = {name: format_as_stored(amounts[name], units.get(name, "")) for name in sorted(amounts)}
-    return json.dumps(texts, separators=(",", ":"))

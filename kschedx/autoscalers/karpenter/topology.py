@@ -12,7 +12,7 @@ any of them.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
@@ -450,11 +450,9 @@ class Domains:
     """
 
     def __init__(
-        self,
-        node_pools: Sequence[NodePool],
-        machines: Callable[[NodePool], Sequence[ParsedInstanceType]],
+        self, node_pools: Sequence[NodePool], sold: Mapping[str, Sequence[ParsedInstanceType]]
     ) -> None:
-        self._pools_with_types = [(own, sold) for own in node_pools if (sold := machines(own))]
+        self._pools_with_types = [(own, sold[own.name]) for own in node_pools if sold[own.name]]
         self._taints: dict[str, dict[str, list[tuple[Taint, ...]]]] = {}
         """A cache of the taints of the NodePools that can create nodes in each topology domain.
 
