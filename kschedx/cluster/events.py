@@ -53,7 +53,6 @@ class Reported(Record):
 
     @classmethod
     def of_event(cls, event: Event) -> Self:
-        """Convert an Event to a Reported, keeping its component, count and time."""
         own = cls.of(event.reason, event.message)
         return replace(
             own,

@@ -80,7 +80,6 @@ class NotCreated(Record):
 
     @classmethod
     def reported(cls, code: str, report: Reported) -> Self:
-        """Build the reason from what a controller reports."""
         return cls(code, ": ".join(filter(None, (report.reason, report.text))), report=report)
 
     @property

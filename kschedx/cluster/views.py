@@ -17,9 +17,8 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms, required_anti_terms
 from kschedx.cluster.clock import Calendar, latest_time
 from kschedx.cluster.device_claims import release_devices, with_claims
-from kschedx.cluster.node_index import NodeIndex
+from kschedx.cluster.indexes import NodeIndex, NominatedPods
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.nominated_pods import NominatedPods
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.snapshot import Snapshot
 

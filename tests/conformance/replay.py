@@ -21,6 +21,7 @@ from kschedx.engine.plugin import CycleError
 from kschedx.engine.traces import Verdict
 from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.schedulers.kube.devices.holdings import ChosenDevice
 from kschedx.schedulers.kube.wording import texts_of
 from tests.loading import snapshot_from_objects
 
@@ -82,8 +83,15 @@ def _allocations(
         with contextlib.suppress(CycleError):
             first = rules.trace(node, every=False).first
             if first is None and rules.evaluates(name) and (chosen := devices.allocation(node)):
-                found[name] = [[str(device) for device in claim] for claim in chosen]
+                found[name] = [[_device(device) for device in claim] for claim in chosen]
     return found
+
+
+def _device(chosen: ChosenDevice) -> str:
+    """The text "request=driver/pool/device", followed by any capacity that is consumed."""
+    admin = " admin" if chosen.request.admin_access else ""
+    consumed = ",".join(f"{name}:{chosen.consumed[name].text}" for name in sorted(chosen.consumed))
+    return f"{chosen.request.full_name}={chosen.device}{admin}" + (consumed and f" {consumed}")
 
 
 _CODES = {

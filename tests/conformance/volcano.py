@@ -6,6 +6,7 @@ Between two cycles, pods that were bound run and evicted ones leave.
 
 import copy
 import sys
+from collections.abc import Iterator
 from typing import Any
 
 import msgspec
@@ -15,8 +16,9 @@ from kschedx.api.quantity import MEMORY, PODS, canonical
 from kschedx.api.record import replace
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
+from kschedx.engine.causes.queues import ClusterOvercommitted, QueueFull
 from kschedx.engine.plugin import CycleError
-from kschedx.schedulers.volcano.closing import Closing
+from kschedx.schedulers.volcano.closing import Closing, without_times
 from kschedx.schedulers.volcano.configuration import KUBERNETES, parse_text
 from kschedx.schedulers.volcano.jobs import HOLDING, TaskStatus
 from kschedx.schedulers.volcano.plugins.queues import QueueAccount
@@ -116,6 +118,35 @@ def cut(text: str) -> str:
     return text.partition(CUT)[0]
 
 
+def refusal_events(session: Session) -> Iterator[str]:
+    for key, cause in session.refused.items():
+        start = f"PodGroup {key} Normal Unschedulable"
+        if isinstance(cause, ClusterOvercommitted):
+            names = ", ".join(f"overused {own.resource}" for own in cause.shortages)
+            yield f"{start} resource in cluster is overused: {names}"
+        elif isinstance(cause, QueueFull):
+            names = ", ".join(f"insufficient {own.resource}" for own in cause.shortages)
+            yield f"{start} queue resource quota insufficient: {names}"
+
+
+def events(session: Session, closing: Closing) -> Iterator[str]:
+    """The events of a session, each as its object, type, reason and message."""
+    yield from refusal_events(session)
+    for key, node in session.binds.items():
+        yield f"Pod {key} Normal Scheduled Successfully assigned {key} to {node}"
+    for task, reason, _ in session.evictions:
+        if task.job is not None:
+            yield f"PodGroup {task.job.key} Normal Evict {reason}"
+    for key, job in session.jobs.items():
+        if closing.groups[key].phase in ("Unknown", "Pending", "Inqueue"):
+            waiting = f"{len(job.pending())}/{len(job.tasks)} tasks in gang unschedulable"
+            yield f"PodGroup {key} Warning Unschedulable {waiting}: {closing.messages[key]}"
+        elif closing.groups[key] != without_times(job.group.status):
+            yield f"PodGroup {key} Normal Scheduled pod group is ready"
+    for key, condition in closing.pods.items():
+        yield f"Pod {key} Warning FailedScheduling {condition.message}"
+
+
 def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[str, Any]:
     """One cycle in the verdicts' form."""
     with_status = {
@@ -176,7 +207,7 @@ def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[s
             for name, own in queues.items()
             if before[name].get("status", {}).get("allocated") != own
         },
-        "events_core": sorted(cut(" ".join(event)) for event in closing.events),
+        "events_core": sorted(map(cut, events(session, closing))),
     }
 
 

@@ -17,9 +17,9 @@ from kschedx.ecosystem.schedulers import KubeBased
 from kschedx.schedulers.shared.configuration import (
     Extender,
     UnreadableError,
-    as_list,
     as_mapping,
     as_name,
+    mappings_in,
 )
 
 API_VERSION: Final = "kubescheduler.config.k8s.io/v1"
@@ -171,20 +171,12 @@ For a plugin that is not listed here, upstream accepts any arguments.
 """
 
 
-class UnknownConfigurationField(Record):
-    """An unknown configuration field, which the real scheduler rejects."""
-
-    path: str
-    near: tuple[str, ...]
-    """Valid fields with similar names, the most similar first."""
-
-
-def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[UnknownConfigurationField]:
-    """Yield the unknown fields of a configuration, in the order in which they appear."""
+def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[tuple[str, Sequence[str]]]:
+    """Yield the path of each unknown field in order, with the valid names that are similar to it."""
     return _unknown(configuration, _CONFIGURATION, "")
 
 
-def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[UnknownConfigurationField]:
+def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[tuple[str, Sequence[str]]]:
     if isinstance(shape, tuple) and isinstance(value, list):
         for index, entry in enumerate(value):
             yield from _unknown(entry, shape[0], f"{place}[{index}]")
@@ -196,7 +188,7 @@ def _unknown(value: object, shape: FieldSchema, place: str) -> Iterator[UnknownC
             if name in shape:
                 yield from _unknown(inside, shape[name], path)
             else:
-                yield UnknownConfigurationField(path, tuple(closest_names(name, shape)))
+                yield path, closest_names(name, shape)
 
 
 def _integer(value: object, place: str) -> int | None:
@@ -210,60 +202,50 @@ def _integer(value: object, place: str) -> int | None:
 def _plugin_set(value: object, place: str) -> PluginSet:
     item = as_mapping(value, place)
     enabled = []
-    for index, entry in enumerate(as_list(item.get("enabled"), f"{place}.enabled")):
-        where = f"{place}.enabled[{index}]"
-        plugin = as_mapping(entry, where)
+    for plugin, where in mappings_in(item.get("enabled"), f"{place}.enabled"):
         weight = _integer(plugin.get("weight"), f"{where}.weight") or 0
         enabled.append((as_name(plugin.get("name"), where), weight))
-    disabled = tuple(
-        as_name(as_mapping(entry, f"{place}.disabled[{index}]").get("name"), f"{place}.disabled")
-        for index, entry in enumerate(as_list(item.get("disabled"), f"{place}.disabled"))
+    where = f"{place}.disabled"
+    disabled = (
+        as_name(own.get("name"), where) for own, _ in mappings_in(item.get("disabled"), where)
     )
-    return PluginSet(tuple(enabled), disabled)
+    return PluginSet(tuple(enabled), tuple(disabled))
 
 
-def _profile(value: object, place: str, percentage: int | None) -> ProfileSpec:
-    item = as_mapping(value, place)
+def _profile(item: Mapping[str, Any], place: str, percentage: int | None) -> ProfileSpec:
     points = {
         point: _plugin_set(plugins, f"{place}.plugins.{point}")
         for point, plugins in as_mapping(item.get("plugins"), f"{place}.plugins").items()
     }
     args: dict[str, Mapping[str, Any]] = {}
-    for index, entry in enumerate(as_list(item.get("pluginConfig"), f"{place}.pluginConfig")):
-        where = f"{place}.pluginConfig[{index}]"
-        plugin = as_mapping(entry, where)
+    for plugin, where in mappings_in(item.get("pluginConfig"), f"{place}.pluginConfig"):
         name = as_name(plugin.get("name"), where)
         if name in args:
             raise UnreadableError(f"{where}: plugin {name} is configured twice")
         args[name] = as_mapping(plugin.get("args"), f"{where}.args")
-    profile_percentage = _integer(
-        item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore"
-    )
+    own = _integer(item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore")
     return ProfileSpec(
         scheduler_name=item.get("schedulerName") or DEFAULT_SCHEDULER,
         points=points,
         args=args,
-        percentage_of_nodes_to_score=percentage
-        if profile_percentage is None
-        else profile_percentage,
+        percentage_of_nodes_to_score=percentage if own is None else own,
     )
 
 
-def _extender(value: object, place: str) -> Extender:
-    item = as_mapping(value, place)
-    ignored = []
-    for index, entry in enumerate(
-        as_list(item.get("managedResources"), f"{place}.managedResources")
-    ):
-        resource = as_mapping(entry, f"{place}.managedResources[{index}]")
-        if resource.get("ignoredByScheduler") is True:
-            ignored.append(as_name(resource.get("name"), f"{place}.managedResources[{index}]"))
+def _extender(item: Mapping[str, Any], place: str) -> Extender:
+    ignored = tuple(
+        as_name(resource.get("name"), where)
+        for resource, where in mappings_in(
+            item.get("managedResources"), f"{place}.managedResources"
+        )
+        if resource.get("ignoredByScheduler") is True
+    )
     return Extender(
         as_name(item.get("urlPrefix"), place),
         filters=bool(item.get("filterVerb")),
         scores=bool(item.get("prioritizeVerb")),
         preempts=bool(item.get("preemptVerb")),
-        ignored_resources=tuple(ignored),
+        ignored_resources=ignored,
     )
 
 
@@ -293,18 +275,14 @@ def _configuration(value: object) -> KubeConfiguration:
         )
     _reject_unknown_fields(item)
     percentage = _integer(item.get("percentageOfNodesToScore"), "percentageOfNodesToScore")
-    profiles = tuple(
-        _profile(entry, f"profiles[{index}]", percentage)
-        for index, entry in enumerate(as_list(item.get("profiles"), "profiles"))
-    )
+    entries = mappings_in(item.get("profiles"), "profiles")
+    profiles = tuple(_profile(entry, place, percentage) for entry, place in entries)
     names = [profile.scheduler_name for profile in profiles]
     for name in names:
         if names.count(name) > 1:
             raise UnreadableError(f"profiles: schedulerName {name!r} is used twice")
-    extenders = tuple(
-        _extender(entry, f"extenders[{index}]")
-        for index, entry in enumerate(as_list(item.get("extenders"), "extenders"))
-    )
+    entries = mappings_in(item.get("extenders"), "extenders")
+    extenders = tuple(_extender(entry, place) for entry, place in entries)
     default = (ProfileSpec(percentage_of_nodes_to_score=percentage),)
     return KubeConfiguration(profiles or default, extenders)
 
@@ -313,7 +291,7 @@ def _reject_unknown_fields(item: Mapping[str, Any]) -> None:
     """Raise an error for unknown fields, so that a misspelled field is not silently ignored."""
     unknown = list(unknown_fields(item))
     if unknown:
-        paths = ", ".join(field.path for field in unknown)
+        paths = ", ".join(path for path, _ in unknown)
         what = agree(len(unknown), "unknown field", "unknown fields")
-        near = ", ".join(name for field in unknown for name in field.near)
+        near = ", ".join(name for _, names in unknown for name in names)
         raise UnreadableError(f"{paths}: {what}", f"near names: {near}" if near else "")

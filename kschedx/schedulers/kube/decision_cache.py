@@ -255,7 +255,6 @@ class _DryRuns:
         return self._known[node.name][2]
 
     def has(self, node: NodeView, nominated: Nominated) -> bool:
-        """Return whether the cache has a valid result for the node."""
         known = self._known.get(node.name)
         return known is not None and known[0] is node and known[1] == nominated.get(node.name, ())
 

@@ -11,8 +11,8 @@ from collections.abc import Collection, Iterable
 from typing import TYPE_CHECKING, Any
 
 from kschedx.api.record import replace
+from kschedx.cluster.indexes import PodsByNode
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.nominated_pods import PodsByNode
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome

@@ -296,11 +296,9 @@ def build_profile(
     for name, weight in (*points["score"].enabled, *multi_point.enabled):
         weights.setdefault(name, weight or 1)
     preemption_args = read_args(DefaultPreemptionArgs, PREEMPTION, spec.args.get(PREEMPTION, {}))
-    if not any(
-        (
-            preemption_args.min_candidate_nodes_percentage,
-            preemption_args.min_candidate_nodes_absolute,
-        )
+    if not (
+        preemption_args.min_candidate_nodes_percentage
+        or preemption_args.min_candidate_nodes_absolute
     ):
         raise unusable_args(PREEMPTION, "one of the minimums must be above 0")
 

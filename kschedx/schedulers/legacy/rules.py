@@ -8,7 +8,7 @@ scheduler says nothing about the nodes.
 from collections.abc import Collection, Iterable
 
 from kschedx.api.record import replace
-from kschedx.cluster.nominated_pods import PodsByNode
+from kschedx.cluster.indexes import PodsByNode
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome

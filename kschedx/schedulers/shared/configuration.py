@@ -1,6 +1,6 @@
 """What the configurations of all schedulers share: reading parsed YAML or JSON, and extenders."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from kschedx.api.errors import KschedxError
@@ -29,13 +29,18 @@ def as_mapping(value: object, place: str) -> Mapping[str, Any]:
     return value
 
 
-def as_list(value: object, place: str) -> list[Any]:
-    """Return the value at this place, which must be a list or absent."""
+def _as_list(value: object, place: str) -> list[Any]:
     if value is None:
         return []
     if not isinstance(value, list):
         raise UnreadableError(f"{place}: expected a list, found {type(value).__name__}")
     return value
+
+
+def mappings_in(value: object, place: str) -> Iterator[tuple[Mapping[str, Any], str]]:
+    """Yield each item of the list at this place, which must be a mapping, with its own place."""
+    for index, entry in enumerate(_as_list(value, place)):
+        yield as_mapping(entry, f"{place}[{index}]"), f"{place}[{index}]"
 
 
 def as_name(value: object, place: str) -> str:

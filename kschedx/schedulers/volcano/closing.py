@@ -1,4 +1,4 @@
-"""The phases, conditions and events that a session writes to the cluster when it closes.
+"""The phases and conditions that a session writes to the cluster when it closes.
 
 Upstream: pkg/scheduler/framework/session.go (closeSession, jobStatus), job_updater.go,
 cache/cache.go (RecordJobStatusEvent), api/job_info.go (FitError, TaskSchedulingReason),
@@ -38,22 +38,19 @@ class UnschedulableCondition(Record):
 
 
 class Closing(Record):
-    """Everything that a session writes to the cluster, apart from bindings and evictions."""
+    """The statuses that a session writes to its PodGroups and pods."""
 
     groups: Mapping[str, PodGroupStatus] = field(default_factory=dict)
     pods: Mapping[str, UnschedulableCondition] = field(default_factory=dict)
     """The PodScheduled conditions that have changed, by pod key."""
-    events: tuple[tuple[str, str, str, str], ...] = ()
-    """All events of the session, as (object, type, reason, message)."""
     messages: Mapping[str, str] = field(default_factory=dict)
     """Volcano's status message for each job, by job key."""
 
 
 def close(session: Session) -> Closing:
-    """Close the session, and return the statuses, conditions and events that it writes."""
+    """Close the session, and return the statuses and conditions that it writes."""
     groups: dict[str, PodGroupStatus] = {}
     pods: dict[str, UnschedulableCondition] = {}
-    events = list(session.events)
     messages = {}
     gang = session.plugin("gang") is not None
     reasons = ReasonCache()
@@ -63,14 +60,7 @@ def close(session: Session) -> Closing:
         }
         text = messages[job.key] = _fit_error(job, errors)
         condition = _gang_condition(job, text) if gang and job.tasks else None
-        status = groups[job.key] = _group_status(job, condition)
-        name = f"PodGroup {job.key}"
-        if status.phase in ("Unknown", "Pending", "Inqueue"):
-            waiting = len(job.by_status[TaskStatus.PENDING])
-            sentence = f"{waiting}/{len(job.tasks)} tasks in gang unschedulable: {text}"
-            events.append((name, "Warning", UNSCHEDULABLE, sentence))
-        elif status != _without_times(job.group.status):
-            events.append((name, "Normal", "Scheduled", "pod group is ready"))
+        groups[job.key] = _group_status(job, condition)
         for task in job.tasks.values():
             if task.status not in _REPORTED or task.gated:
                 continue
@@ -78,8 +68,7 @@ def close(session: Session) -> Closing:
             report = replace(report, message=report.message or text)
             if _is_new(task, report):
                 pods[task.key] = report
-                events.append((f"Pod {task.key}", "Warning", "FailedScheduling", report.message))
-    return Closing(groups, pods, tuple(events), messages)
+    return Closing(groups, pods, messages)
 
 
 def _fit_error(job: JobInfo, errors: Mapping[str, str]) -> str:
@@ -153,7 +142,7 @@ def _gang_condition(job: JobInfo, text: str) -> PodGroupCondition | None:
 
 
 def _group_status(job: JobInfo, condition: PodGroupCondition | None) -> PodGroupStatus:
-    conditions = list(_without_times(job.group.status).conditions)
+    conditions = list(without_times(job.group.status).conditions)
     if condition is not None:
         places = [n for n, own in enumerate(conditions) if own.type == condition.type]
         if places:
@@ -180,7 +169,7 @@ def _phase(job: JobInfo, *, unschedulable: bool) -> str:
     return "Inqueue" if job.phase == "Inqueue" else "Pending"
 
 
-def _without_times(status: PodGroupStatus) -> PodGroupStatus:
+def without_times(status: PodGroupStatus) -> PodGroupStatus:
     """Return a PodGroup status without timestamps, which do not count as a change."""
     conditions = tuple(
         PodGroupCondition(type=own.type, status=own.status, reason=own.reason, message=own.message)

@@ -15,7 +15,12 @@ from kschedx.api.record import Record, field
 from kschedx.api.release import parse_release
 from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.volcano import ACTIONS, CONFIG_MAP, PLUGINS
-from kschedx.schedulers.shared.configuration import UnreadableError, as_list, as_mapping, as_name
+from kschedx.schedulers.shared.configuration import (
+    UnreadableError,
+    as_mapping,
+    as_name,
+    mappings_in,
+)
 from kschedx.snapshot.config_maps import configured_text
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS
 
@@ -229,22 +234,13 @@ def _configuration(value: object) -> VolcanoConfiguration:
     known = ("actions", "tiers", "configurations", "metrics")
     ignored = [str(key) for key in item if key not in known]
     tiers = []
-    for index, entry in enumerate(as_list(item.get("tiers"), "tiers")):
-        place = f"tiers[{index}]"
-        tier = as_mapping(entry, place)
+    for tier, place in mappings_in(item.get("tiers"), "tiers"):
         ignored += [f"{place}.{key}" for key in tier if key != "plugins"]
-        plugins = as_list(tier.get("plugins"), f"{place}.plugins")
-        tiers.append(
-            tuple(
-                _plugin(plugin, f"{place}.plugins[{number}]", ignored)
-                for number, plugin in enumerate(plugins)
-            )
-        )
+        plugins = mappings_in(tier.get("plugins"), f"{place}.plugins")
+        tiers.append(tuple(_plugin(plugin, where, ignored) for plugin, where in plugins))
         _reject_conflict(tiers[-1], place)
     arguments: dict[str, Arguments] = {}
-    for index, entry in enumerate(as_list(item.get("configurations"), "configurations")):
-        place = f"configurations[{index}]"
-        action = as_mapping(entry, place)
+    for action, place in mappings_in(item.get("configurations"), "configurations"):
         given = Arguments(as_mapping(action.get("arguments"), f"{place}.arguments"))
         arguments.setdefault(as_name(action.get("name"), place), given)
     actions = _actions(item.get("actions"))
@@ -267,13 +263,12 @@ def _actions(value: object) -> tuple[str, ...]:
     return names
 
 
-def _plugin(value: object, place: str, ignored: list[str]) -> PluginOption:
+def _plugin(item: Mapping[str, Any], place: str, ignored: list[str]) -> PluginOption:
     """Parse one plugin entry of Volcano's configuration.
 
     `place` is the entry's path, such as "tiers[0].plugins[1]". The paths of unknown keys are
     appended to `ignored`.
     """
-    item = as_mapping(value, place)
     by_key = {switch.value: switch for switch in Switch}
     switches = {}
     for key, setting in item.items():

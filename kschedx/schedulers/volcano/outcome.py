@@ -118,7 +118,6 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
 
 
 def _unmodelled_features(session: Session) -> Iterator[str]:
-    """Yield the unmodelled features that the session's PodGroups and queues use."""
     specs = [job.group.spec for job in session.jobs.values()]
     if any(spec.network_topology is not None for spec in specs):
         yield "network topologies (HyperNodes)"

@@ -55,8 +55,6 @@ def run(session: Session) -> Closing:
 
 
 class _SessionResult(Record):
-    """The results of one session, with the cluster state that it ran on."""
-
     cluster: ClusterView
     closing: Closing
     batch: Batch

@@ -289,18 +289,6 @@ class Session(SessionState):
         }
         return [node for name, node in self.nodes.items() if name not in hopeless]
 
-    # What reaches the cluster
-
-    def bind(self, task: Task) -> None:
-        self.binds[task.key] = task.node
-        text = f"Successfully assigned {task.key} to {task.node}"
-        self.events.append((f"Pod {task.key}", "Normal", "Scheduled", text))
-
-    def evict(self, task: Task, reason: str, for_task: Task | None) -> None:
-        self.evictions.append((task, reason, for_task))
-        if task.job is not None:
-            self.events.append((f"PodGroup {task.job.key}", "Normal", "Evict", reason))
-
     # Events
 
     def notify_allocated(self, task: Task) -> bool:

@@ -41,6 +41,12 @@ def release(session: Session, task: Task) -> None:
     task.evicted = False
 
 
+def bind(session: Session, task: Task) -> None:
+    """Bind the task to the node that it is allocated on."""
+    session.binds[task.key] = task.node
+    set_status(session, task, TaskStatus.BINDING)
+
+
 class Statement:
     """A transaction of evictions and placements, which is either committed or discarded."""
 
@@ -83,10 +89,9 @@ class Statement:
         for step, task, reason, for_task in self._steps:
             task.last = None
             if step is TaskStatus.RELEASING:
-                self.session.evict(task, reason, for_task)
+                self.session.evictions.append((task, reason, for_task))
             elif step is TaskStatus.ALLOCATED:
-                self.session.bind(task)
-                set_status(self.session, task, TaskStatus.BINDING)
+                bind(self.session, task)
         self._steps = []
 
     def commit_if_pipelined(self, job: JobInfo) -> None:

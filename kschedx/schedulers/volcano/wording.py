@@ -1,7 +1,6 @@
-"""Volcano's exact messages in events and conditions: for each cause, and for a task on all nodes.
+"""Volcano's exact messages in conditions: for each cause, and for a task on all nodes.
 
-Upstream: pkg/scheduler/api/unschedule_info.go, job_info.go, plugins/proportion, plugins/overcommit
-(v1.15).
+Upstream: pkg/scheduler/api/unschedule_info.go, job_info.go (v1.15).
 Differences: none.
 """
 
@@ -10,8 +9,6 @@ from collections.abc import Collection, Iterable, Mapping
 from typing import Self
 
 from kschedx.api.record import Record, field
-from kschedx.engine.causes.cause import Cause
-from kschedx.engine.causes.queues import ClusterOvercommitted, QueueFull
 from kschedx.engine.causes.room import TooManyPods
 from kschedx.engine.traces import NodeTrace, Verdict
 from kschedx.schedulers.kube.wording import texts_of
@@ -22,17 +19,6 @@ def _texts(verdict: Verdict) -> list[str]:
     if any(isinstance(cause, TooManyPods) for cause in verdict.causes):
         return ["node(s) pod number exceeded"]
     return texts_of(verdict, KUBERNETES)
-
-
-def not_enqueued_message(cause: Cause) -> str:
-    """Return the event message for a job that is not admitted, or "" if there is no event."""
-    if isinstance(cause, ClusterOvercommitted):
-        names = ", ".join(f"overused {own.resource}" for own in cause.shortages)
-        return f"resource in cluster is overused: {names}"
-    if isinstance(cause, QueueFull):
-        names = ", ".join(f"insufficient {own.resource}" for own in cause.shortages)
-        return f"queue resource quota insufficient: {names}"
-    return ""
 
 
 class ReasonCache:

@@ -147,8 +147,6 @@ class SessionState:
         self.jobs: dict[str, JobInfo] = {}
         self.ignored: dict[str, PodGroup] = {}
         """PodGroups whose queue does not exist, by "namespace/name"."""
-        self.events: list[tuple[str, str, str, str]] = []
-        """The events recorded so far, as (object, type, reason, message)."""
         self.cache = SessionCache(self.nodes)
         self._read_groups()
         self.tasks = {}

@@ -210,7 +210,7 @@ ACCEPTED: dict[str, dict[str, Any]] = {
 
 @pytest.mark.parametrize(("configuration", "paths"), REFUSED.values(), ids=REFUSED)
 def test_unknown_fields_are_listed_by_path(configuration: dict[str, Any], paths: list[str]) -> None:
-    assert [field.path for field in unknown_fields(configuration)] == paths
+    assert [path for path, _ in unknown_fields(configuration)] == paths
 
 
 @pytest.mark.parametrize("configuration", ACCEPTED.values(), ids=ACCEPTED)

@@ -206,7 +206,8 @@ def _deepest_dead_end(
     The search backtracks, so it can get stuck at different requests. The result is the request at
     which it got furthest, meaning that it had allocated the most devices.
     """
-    found, most = None, -1
+    found: RequestFindings | None = None
+    most = -1
 
     def look(place: int, request: WantedRequest) -> None:
         nonlocal found, most

@@ -81,12 +81,6 @@ class ChosenDevice(Record):
     reserved: bool = False
     """Whether choosing the device consumed shared counters of its pool."""
 
-    def __str__(self) -> str:
-        """Return "request=driver/pool/device", followed by any capacity that is consumed."""
-        admin = " admin" if self.request.admin_access else ""
-        consumed = ",".join(f"{name}:{self.consumed[name].text}" for name in sorted(self.consumed))
-        return f"{self.request.full_name}={self.device}{admin}" + (consumed and f" {consumed}")
-
 
 class Supply(Record, eq=False):
     """The device pools that one node can access, and the cluster's existing allocations."""

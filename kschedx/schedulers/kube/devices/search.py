@@ -337,7 +337,6 @@ class DeadEnds:
         return self._steps.get(self._state_key(where, start), 0) if self._steps else 0
 
     def record(self, where: tuple[int, ...], start: int, steps: int) -> None:
-        """Record that the search found no solution from this state after `steps` steps."""
         if self._comparable and steps >= _MIN_STEPS_TO_CACHE:
             self._steps[self._state_key(where, start)] = steps
 

@@ -389,7 +389,6 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         return Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether the result for one node can depend on pods that run elsewhere."""
         return pod.has_affinity or any(cluster.pods_that_may_repel(pod))
 
     def topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:

@@ -50,14 +50,12 @@ def _named_nodes(required: NodeAffinityRules) -> frozenset[str] | None:
     return union
 
 
-class WeightedTerm(NamedTuple):
-    """A parsed preferred node affinity term, with its weight."""
-
+class _WeightedTerm(NamedTuple):
     weight: int
     term: NodeTerm
 
 
-def _parse_preferred(terms: Sequence[PreferredSchedulingTerm]) -> tuple[WeightedTerm, ...]:
+def _parse_preferred(terms: Sequence[PreferredSchedulingTerm]) -> tuple[_WeightedTerm, ...]:
     """Parse preferred terms, ignoring empty ones and those with weight 0.
 
     Raises SelectorError for an invalid term.
@@ -68,7 +66,7 @@ def _parse_preferred(terms: Sequence[PreferredSchedulingTerm]) -> tuple[Weighted
             continue
         term = NodeTerm(each.preference)
         if term.valid:
-            weighted.append(WeightedTerm(each.weight, term))
+            weighted.append(_WeightedTerm(each.weight, term))
         else:
             complaints += [f"[{index}].{text}" for text in term_errors(each.preference)]
     if complaints:
@@ -87,7 +85,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
 
     A node must match at least one of them.
     """
-    added_preferred: tuple[WeightedTerm, ...] = ()
+    added_preferred: tuple[_WeightedTerm, ...] = ()
 
     @classmethod
     def from_args(cls, args: Mapping[str, Any], release: Release) -> Self:
@@ -120,7 +118,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
 
     def prepare_score(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
-    ) -> Sequence[WeightedTerm] | None:
+    ) -> Sequence[_WeightedTerm] | None:
         """Return the preferred terms of the profile and the pod, or None if there are none.
 
         Raises CycleError for an invalid term.
@@ -133,7 +131,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
             raise CycleError(f'running PreScore plugin "{self.name}": {problem}') from None
         return (*self.added_preferred, *own) or None
 
-    def score(self, state: Sequence[WeightedTerm], node: NodeView) -> int:
+    def score(self, state: Sequence[_WeightedTerm], node: NodeView) -> int:
         return sum(weight for weight, term in state if term.matches(node.name, node.labels))
 
     def normalize(self, state: Any, scores: Mapping[str, int]) -> Mapping[str, int]:

@@ -23,9 +23,7 @@ from kschedx.schedulers.kube.plugin import KubePlugin
 from kschedx.schedulers.shared.filters import disks_in_use, exclusive_disks
 
 
-class ExclusiveVolumes(Record):
-    """The volumes that the pod cannot share."""
-
+class _ExclusiveVolumes(Record):
     disks: tuple[Volume, ...]
     """The pod's inline disk volumes that can conflict with other pods on the same node."""
     claims: frozenset[str]
@@ -94,9 +92,9 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
         uses = sum(bool(pods) for pods in users.values())
         if not disks and not uses:
             return SKIP
-        return Prepared(ExclusiveVolumes(disks, frozenset(exclusive), uses, users))
+        return Prepared(_ExclusiveVolumes(disks, frozenset(exclusive), uses, users))
 
-    def filter(self, state: ExclusiveVolumes, node: NodeView) -> Iterable[Cause]:
+    def filter(self, state: _ExclusiveVolumes, node: NodeView) -> Iterable[Cause]:
         conflicts = list(disks_in_use(state.disks, node))
         if conflicts or state.uses <= 0:
             return conflicts
@@ -109,11 +107,11 @@ class VolumeRestrictions(KubePlugin, ClaimFilter):
 
     def update_state(
         self,
-        state: ExclusiveVolumes,
+        state: _ExclusiveVolumes,
         node: NodeView,
         added: Sequence[PodView],
         removed: Sequence[PodView],
-    ) -> ExclusiveVolumes:
+    ) -> _ExclusiveVolumes:
         if not state.claims:
             return state
         more = sum(name in state.claims for pod in added for name in claim_names(pod))

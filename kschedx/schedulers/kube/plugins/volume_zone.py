@@ -43,9 +43,7 @@ from kschedx.schedulers.kube.plugin import KubePlugin
 LABELS = (BETA_ZONE, BETA_REGION, ZONE, REGION)
 
 
-class VolumePlace(Record):
-    """A zone or region label on one of the pod's volumes."""
-
+class _VolumePlace(Record):
     claim: str
     volume: str
     label: str
@@ -55,11 +53,11 @@ class VolumePlace(Record):
 class VolumePlaces(Record):
     """The zone and region labels of the pod's volumes, or the causes that reject every node."""
 
-    places: tuple[VolumePlace, ...] = ()
+    places: tuple[_VolumePlace, ...] = ()
     rejects: tuple[Cause, ...] = ()
 
 
-def _places(claim: str, volume: PersistentVolume) -> Iterator[VolumePlace]:
+def _places(claim: str, volume: PersistentVolume) -> Iterator[_VolumePlace]:
     """Yield the volume's zone and region labels.
 
     A label value can list several zones, such as "a__b". A label with an empty entry, such as
@@ -71,7 +69,7 @@ def _places(claim: str, volume: PersistentVolume) -> Iterator[VolumePlace]:
         if value is not None:
             parts = {part.strip() for part in value.split(ZONE_SEPARATOR)}
             if "" not in parts:
-                yield VolumePlace(claim, volume.name, label, tuple(sorted(parts)))
+                yield _VolumePlace(claim, volume.name, label, tuple(sorted(parts)))
 
 
 class VolumeZone(KubePlugin, ClaimFilter):
@@ -81,7 +79,7 @@ class VolumeZone(KubePlugin, ClaimFilter):
     has_prefilter: ClassVar[bool] = True
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        places: list[VolumePlace] = []
+        places: list[_VolumePlace] = []
         for volume in pod.pod.spec.volumes:
             if volume.persistent_volume_claim is None:
                 continue

@@ -155,8 +155,23 @@ class MaxVolumeCount(ClaimFilter):
         yield CountedVolume(key, by_claim=True, unread=unread)
 
 
+def _ebs(volume: Volume | PersistentVolumeSpec) -> str | None:
+    disk = volume.aws_elastic_block_store
+    return None if disk is None else disk.volume_id
+
+
+def _gce(volume: Volume | PersistentVolumeSpec) -> str | None:
+    disk = volume.gce_persistent_disk
+    return None if disk is None else disk.pd_name
+
+
+def _azure(volume: Volume | PersistentVolumeSpec) -> str | None:
+    disk = volume.azure_disk
+    return None if disk is None else disk.disk_name
+
+
 MAX_VOLUME_COUNTS: Final = (
-    MaxVolumeCount("EBS", 39, lambda v: (disk := v.aws_elastic_block_store) and disk.volume_id),
-    MaxVolumeCount("GCEPD", 16, lambda v: (disk := v.gce_persistent_disk) and disk.pd_name),
-    MaxVolumeCount("AzureDisk", 16, lambda v: (disk := v.azure_disk) and disk.disk_name),
+    MaxVolumeCount("EBS", 39, _ebs),
+    MaxVolumeCount("GCEPD", 16, _gce),
+    MaxVolumeCount("AzureDisk", 16, _azure),
 )

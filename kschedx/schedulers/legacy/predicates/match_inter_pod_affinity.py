@@ -141,7 +141,6 @@ class MatchInterPodAffinity(FilterPlugin):
         return Reads.SPEC
 
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
-        """Return whether the result for one node can depend on pods that run elsewhere."""
         return pod.has_affinity or any(
             (not term.namespaces or pod.namespace in term.namespaces)
             and term.selector.matches(pod.labels)

@@ -11,7 +11,7 @@ from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.jobs import Task, TaskStatus
 from kschedx.schedulers.volcano.placing import NodeSearch, best_node
 from kschedx.schedulers.volcano.session import Session
-from kschedx.schedulers.volcano.statement import release, set_status
+from kschedx.schedulers.volcano.statement import bind, release, set_status
 from kschedx.schedulers.volcano.wording import FitErrors
 
 
@@ -43,8 +43,7 @@ def backfill(session: Session) -> None:
             continue
         if session.job_ready(job):
             for ready in list(job.by_status[TaskStatus.ALLOCATED].values()):
-                session.bind(ready)
-                set_status(session, ready, TaskStatus.BINDING)
+                bind(session, ready)
 
 
 def _tasks(session: Session) -> Iterator[Task]:

@@ -6,7 +6,6 @@ Differences: none.
 
 from kschedx.schedulers.volcano.agenda import Agenda
 from kschedx.schedulers.volcano.session import Session
-from kschedx.schedulers.volcano.wording import not_enqueued_message
 
 
 def enqueue(session: Session) -> None:
@@ -27,7 +26,4 @@ def enqueue(session: Session) -> None:
             job.phase = "Inqueue"
         else:
             session.refused[job.key] = cause
-            text = not_enqueued_message(cause)
-            if text:
-                session.events.append((f"PodGroup {job.key}", "Normal", "Unschedulable", text))
         agenda.queues.push(queue)
