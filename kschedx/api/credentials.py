@@ -1,6 +1,7 @@
 """Removal of credentials from the messages of kubelets, container runtimes and storage drivers."""
 
 import re
+from functools import lru_cache
 from typing import Final
 
 _HIDDEN: Final = "[hidden]"
@@ -80,6 +81,7 @@ def _hide_if_random(match: re.Match[str]) -> str:
     return re.sub(_KEY_MATERIAL, _HIDDEN, word)
 
 
+@lru_cache(maxsize=1024)  # events repeat their messages, and each takes many patterns
 def without_credentials(message: str) -> str:
     """Return the message on one line, with its credentials replaced by "[hidden]".
 

@@ -37,6 +37,7 @@ _READ_ONCE: Final = frozenset(
     ]
 )
 _READ_TWICE: Final = frozenset(["replace", "split", "ip.isCanonical"])
+_SIZED: Final = (str, bytes, list, dict)
 _CONSTANT_TIME: Final = (Quantity, Semver, Url, Format)
 _TEXTS: Final = frozenset((Type("string"), Type("bytes")))
 
@@ -63,7 +64,7 @@ def _scan_cost(length: int, times: int = 1) -> int:
 def _size(value: object) -> int:
     if isinstance(value, Optional) and value.content:
         return _size(value.content[0])
-    return len(value) if isinstance(value, str | bytes | list | dict) else 1
+    return len(value) if isinstance(value, _SIZED) else 1
 
 
 def _traversal(value: object) -> int:
