@@ -32,6 +32,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     """With --quick, keep the first case of each test that is neither a law nor marked `slow`.
 
     Tests of the same question run one after the other, so that one process answers it for all.
+    Those that go through all answers come last.
     """
     items.sort(key=_question_of)
     if config.getoption("--quick"):
@@ -44,11 +45,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items[:] = first.values()
 
 
-def _question_of(item: pytest.Item) -> str:
-    """Return the name of the shared question that a test asks; empty if it asks none."""
+def _question_of(item: pytest.Item) -> tuple[bool, bool, str]:
+    """Return whether a test shares answers, whether it asks no single question, and its question."""
+    if not hasattr(item.module, "answer_to"):
+        return False, True, ""
     name = item.callspec.params.get("name") if hasattr(item, "callspec") else None
-    names = (name, f"reports/{name}") if hasattr(item.module, "answer_to") else ()
-    return next((own for own in names if own in QUESTIONS), "")
+    question = next((own for own in (name, f"reports/{name}") if own in QUESTIONS), "")
+    return True, not question, question
 
 
 def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:

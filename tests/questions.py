@@ -3,12 +3,16 @@
 import contextlib
 import io
 import tomllib
-from collections.abc import Iterator
-from functools import cache
+from collections.abc import Iterator, Sequence
+from functools import cache, lru_cache
 from pathlib import Path
-from typing import NamedTuple
+from typing import Any, NamedTuple
+from unittest import mock
 
 from kschedx.cli.main import run
+from kschedx.snapshot.files.load import read_files
+from kschedx.snapshot.files.sources import OnRead
+from kschedx.snapshot.snapshot import Snapshot
 from tests.cases.clusters import cluster_file
 from tests.cases.expected import EXPECTED
 
@@ -59,4 +63,21 @@ QUESTIONS = dict(_questions())
 @cache
 def answer_to(name: str, *options: str) -> Answer:
     """Return the answer to one of QUESTIONS. All tests that patch nothing share it."""
-    return ask(*QUESTIONS[name], *options)
+    with shared_reading():
+        return ask(*QUESTIONS[name], *options)
+
+
+@contextlib.contextmanager
+def shared_reading() -> Iterator[None]:
+    """Let commands share what they read from a fixture. A snapshot never changes."""
+    with mock.patch("kschedx.snapshot.files.load.read_files", _read_files):
+        yield
+
+
+def _read_files(sources: Sequence[str], *, on_read: OnRead, **options: Any) -> Snapshot:
+    if all(Path(source).is_relative_to(FIXTURES) for source in sources):
+        return _read_fixtures(tuple(sources), **options)
+    return read_files(sources, on_read=on_read, **options)
+
+
+_read_fixtures = lru_cache(maxsize=8)(read_files)

@@ -3,8 +3,10 @@
 import ast
 import re
 from collections import Counter
+from functools import cache
 from graphlib import TopologicalSorter
 from pathlib import Path
+from typing import NamedTuple
 
 import pytest
 
@@ -39,8 +41,35 @@ def place(path: Path) -> str:
     return path.relative_to(ROOT).as_posix()
 
 
-def module_docstring(path: Path) -> str:
-    return ast.get_docstring(ast.parse(path.read_text())) or ""
+class Outline(NamedTuple):
+    docstring: str
+    imports: list[tuple[str | None, str]]
+    """The module and the name of each `from ... import`."""
+    codes: list[str]
+    """Every `code = "..."` of a class."""
+
+
+@cache
+def outline(path: Path) -> Outline:
+    tree = ast.parse(path.read_text())
+    nodes = list(ast.walk(tree))
+    imports = [
+        (node.module, alias.name)
+        for node in nodes
+        if isinstance(node, ast.ImportFrom)
+        for alias in node.names
+    ]
+    codes = [
+        statement.value.value
+        for node in nodes
+        if isinstance(node, ast.ClassDef)
+        for statement in node.body
+        if isinstance(statement, ast.AnnAssign | ast.Assign)
+        and isinstance(statement.value, ast.Constant)
+        and isinstance(statement.value.value, str)
+        and re.match(r"code\b", ast.unparse(statement))
+    ]
+    return Outline(ast.get_docstring(tree) or "", imports, codes)
 
 
 @pytest.mark.parametrize("path", plugin_modules(), ids=plugin_name)
@@ -56,7 +85,7 @@ def test_plugin_has_its_test_file(path: Path) -> None:
     ids=lambda path: path.relative_to(PLUGINS).as_posix(),
 )
 def test_plugin_names_its_upstream_and_the_differences(path: Path) -> None:
-    starts = {line.partition(":")[0] for line in module_docstring(path).splitlines()}
+    starts = {line.partition(":")[0] for line in outline(path).docstring.splitlines()}
 
     assert {"Upstream", "Differences"} <= starts
 
@@ -87,7 +116,7 @@ def snake_case(name: str) -> str:
 
 @pytest.mark.slow
 def test_every_module_has_a_docstring() -> None:
-    assert [place(path) for path in modules(PACKAGE) if not module_docstring(path)] == []
+    assert [place(path) for path in modules(PACKAGE) if not outline(path).docstring] == []
 
 
 def module_name(path: Path) -> str:
@@ -100,10 +129,8 @@ def test_no_modules_import_each_other() -> None:
     paths = {module_name(path): path for path in modules(PACKAGE)}
     imported = {
         name: {
-            module if (module := f"{node.module}.{alias.name}") in paths else node.module
-            for node in ast.walk(ast.parse(path.read_text()))
-            if isinstance(node, ast.ImportFrom)
-            for alias in node.names
+            module if (module := f"{source}.{taken}") in paths else source
+            for source, taken in outline(path).imports
         }
         for name, path in paths.items()
     }
@@ -131,17 +158,7 @@ def test_no_module_has_a_generic_name() -> None:
 
 def reason_codes() -> list[tuple[str, str]]:
     """Every `code = "..."` of a class below kschedx, with its place."""
-    return [
-        (statement.value.value, place(path))
-        for path in modules(PACKAGE)
-        for node in ast.walk(ast.parse(path.read_text()))
-        if isinstance(node, ast.ClassDef)
-        for statement in node.body
-        if isinstance(statement, ast.AnnAssign | ast.Assign)
-        and re.match(r"code\b", ast.unparse(statement))
-        and isinstance(statement.value, ast.Constant)
-        and isinstance(statement.value.value, str)
-    ]
+    return [(code, place(path)) for path in modules(PACKAGE) for code in outline(path).codes]
 
 
 @pytest.mark.slow

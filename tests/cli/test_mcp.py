@@ -41,6 +41,12 @@ EVERY_TOOL: Final[dict[str, dict[str, Any]]] = {
 }
 
 
+@pytest.fixture(autouse=True)
+def keep_old_snapshots(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Skip the full garbage collection before each read, which would scan all that pytest holds."""
+    monkeypatch.setattr("kschedx.cli.garbage_collection.free_old_snapshots", lambda: None)
+
+
 def answers(file: str, calls: Iterable[Call]) -> list[tuple[bool, str]]:
     """For each call whether it failed, and its text."""
 

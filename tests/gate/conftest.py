@@ -13,7 +13,8 @@ def run(tmp_path):
     def run(cluster, manifests, *options, base=None, command=("check",)):
         files = {name: tmp_path / f"{name}.yaml" for name in ("cluster", "new", "base")}
         for name, items in (("cluster", cluster), ("new", manifests), ("base", base or ())):
-            files[name].write_text(yaml.safe_dump_all(json.loads(json.dumps(items))))
+            text = yaml.dump_all(json.loads(json.dumps(items)), Dumper=yaml.CSafeDumper)
+            files[name].write_text(text)
         options += ("--base", str(files["base"])) if base else ()
         return ask(*command, str(files["new"]), "-f", str(files["cluster"]), "--complete", *options)
 

@@ -10,7 +10,7 @@ import pytest
 
 from kschedx.cli.main import run
 from tests.form import MAX_MEDIAN_LINES, form_faults, too_wide
-from tests.questions import QUESTIONS, answer_to
+from tests.questions import QUESTIONS, answer_to, shared_reading
 
 NARROW = 80
 
@@ -39,7 +39,8 @@ def test_narrow_terminal_without_utf8_or_colour_shows_the_same_words(name, monke
     wide = screen(name)
     monkeypatch.setenv("COLUMNS", str(NARROW))
     monkeypatch.setenv("NO_COLOR", "1")
-    with contextlib.redirect_stdout(AsciiTerminal(io.BytesIO(), encoding="ascii")) as terminal:
+    terminal = AsciiTerminal(io.BytesIO(), encoding="ascii")
+    with shared_reading(), contextlib.redirect_stdout(terminal):
         run(QUESTIONS[name])
     terminal.seek(0)
     narrow = terminal.read()

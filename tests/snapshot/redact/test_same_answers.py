@@ -13,7 +13,7 @@ from kschedx.snapshot.files.save import encode_snapshot
 from kschedx.snapshot.redact.redact import Redaction
 from tests.builders import pod, snapshot
 from tests.loading import read_text
-from tests.questions import QUESTIONS, answer_to, ask
+from tests.questions import QUESTIONS, answer_to, ask, shared_reading
 
 REPORTS = [n for n, words in QUESTIONS.items() if n.startswith("reports/") and words[0] == "why"]
 NEEDS_NAMES = {
@@ -71,6 +71,7 @@ def explanations(*question: str) -> list[dict]:
 
 
 @pytest.mark.parametrize("name", [marked(name) for name in REPORTS])
+@shared_reading()
 def test_redaction_keeps_the_answer(name: str, tmp_path: Path) -> None:
     source = QUESTIONS[name][-2:] + tuple({"--complete"} & set(QUESTIONS[name]))
     plain, redacted = tmp_path / "plain.json", tmp_path / "redacted.json"
