@@ -222,7 +222,8 @@ class Sessions:
     """Plans and runs the scheduling sessions of one batch scheduler, such as Volcano.
 
     kube-scheduler tries a pod within milliseconds, while a batch scheduler decides once a second, so
-    controllers and kube-scheduler act first.
+    controllers and kube-scheduler act first. A simulation that involves none of a batch scheduler's
+    pods skips that scheduler.
     """
 
     def __init__(self, world: World, scheduler: Scheduler) -> None:

@@ -63,7 +63,7 @@ class DaemonPods:
             ]
             key = tuple(sorted(pod.key for pod in here))
             by_daemons.setdefault(key, ([], here))[0].append(machine)
-        return tuple(DaemonOverheadGroup.of(*own) for own in by_daemons.values())
+        return tuple(DaemonOverheadGroup.of(types, pods) for types, pods in by_daemons.values())
 
     def _add_toleration(self, index: int) -> Pod:
         pod = self._pods[index]

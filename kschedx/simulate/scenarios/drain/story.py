@@ -215,7 +215,7 @@ class DrainTeller:
 
     def _by_force(self) -> Story:
         left = [each.node for each in self._run.nodes if not each.drained]
-        nodes = agree(len(left), left[0], f"{len(left)} nodes")
+        nodes = left[0] if len(left) == 1 else f"{len(left)} nodes"
         stuck = (self._until_force or self)._stuck()
         timeout = format_duration(self._plan.options.timeout_seconds)
         unsure = all(

@@ -63,6 +63,7 @@ def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
         # One more pod would have a claim of its own, about which nothing is known.
         has_claim = any(volume.persistent_volume_claim for volume in live.pod.spec.volumes)
         if owner.kind not in ONE_PER_NODE and not has_claim:
+            # The pods of a ReplicaSet count for the Deployment that controls it.
             item = state.store.workloads.get(owner)
             workload = (owner_of(item.metadata) if item is not None else None) or owner
             pod = _make_extra_pod(live, workload, state)
