@@ -18,7 +18,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.similar import closest_names
+from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.workload import Rollable, Workload
@@ -49,12 +49,11 @@ from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.order import sort_key
+from kschedx.snapshot.admission.admit import Admission
+from kschedx.snapshot.snapshot import Snapshot, key_of
 
 if TYPE_CHECKING:
     from kschedx.simulate.control_plane import ControlPlane
-from kschedx.api.similar import did_you_mean
-from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.snapshot import Snapshot, key_of
 
 OTHER_SUBJECTS: Final = (CronJob, PersistentVolumeClaim, PodDisruptionBudget, Node, Namespace)
 """The kinds besides pods and workloads that `why` can be asked about."""

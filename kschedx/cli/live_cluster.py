@@ -17,6 +17,9 @@ from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
     from kschedx.api.meta import Object
+    from kschedx.api.pod import Pod
+    from kschedx.cluster.views import ClusterView, ViewBuilder
+    from kschedx.schedulers.choice import SchedulerChoice
     from kschedx.snapshot.live.access import Access
     from kschedx.snapshot.live.lister import PodListener
     from kschedx.snapshot.snapshot import Snapshot
@@ -121,13 +124,6 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
         )
 
     return replace_parts(report, Step, add_options)
-
-
-if TYPE_CHECKING:
-    from kschedx.api.pod import Pod
-    from kschedx.cluster.views import ClusterView, ViewBuilder
-    from kschedx.schedulers.choice import SchedulerChoice
-    from kschedx.snapshot.snapshot import Snapshot
 
 
 _SWITCH_SECONDS = 0.0005

@@ -33,7 +33,7 @@ from kschedx.cli.simulation_output import SimulationOutput, StartSeconds, StopSe
 
 if TYPE_CHECKING:
     from kschedx.cluster.clock import Timing
-
+    from kschedx.reports.upgrade import RolloutList, RolloutReport
 
 _change_option = functools.partial(typer.Option, rich_help_panel="Change options")
 _node_option = functools.partial(typer.Option, rich_help_panel="Node options")
@@ -376,7 +376,3 @@ def _parse_allocatable_changes(text: str) -> tuple[tuple[str, int], ...]:
                 hint="use cpu=-300m,memory=-500Mi",
             )
     return tuple(changes)
-
-
-if TYPE_CHECKING:
-    from kschedx.reports.upgrade import RolloutList, RolloutReport

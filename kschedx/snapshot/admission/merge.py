@@ -120,14 +120,12 @@ def fields_of(value: Any, field: str = "") -> Fields:
     if not isinstance(value, list) or field not in MERGE_KEYS:
         return {}
     names = MERGE_KEYS[field]
-    return {
-        _key(dict(zip(names, _identity(item, names), strict=True))): {
-            _ITSELF: {},
-            **fields_of(item),
-        }
-        for item in value
-        if isinstance(item, dict)
-    }
+    fields = {}
+    for item in value:
+        if isinstance(item, dict):
+            key = _key(dict(zip(names, _identity(item, names), strict=True)))
+            fields[key] = {_ITSELF: {}, **fields_of(item)}
+    return fields
 
 
 def union(sets: Iterable[Fields]) -> Fields:

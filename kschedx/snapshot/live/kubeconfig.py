@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 from collections.abc import Iterable, Sequence
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 import msgspec
 
@@ -190,6 +190,9 @@ def _set_fields(item: Struct) -> dict[str, Any]:
     return {name: value for name, value in msgspec.structs.asdict(item).items() if value}
 
 
+T = TypeVar("T")
+
+
 class Kubeconfig:
     """Several kubeconfig files, merged into one.
 
@@ -200,10 +203,9 @@ class Kubeconfig:
     def __init__(self, paths: Sequence[Path]) -> None:
         files = [_read(path) for path in paths]
         self._shown = os.pathsep.join(map(str, paths)) or "no kubeconfig"
-        # In reverse, so that the first entry with a name replaces the others.
-        self._servers = {c.name: c.cluster for f in files[::-1] for c in f.clusters[::-1]}
-        self._users = {u.name: u.user for f in files[::-1] for u in f.users[::-1]}
-        self._contexts = {c.name: c.context for f in files[::-1] for c in f.contexts[::-1]}
+        self._servers = _first((own.name, own.cluster) for file in files for own in file.clusters)
+        self._users = _first((own.name, own.user) for file in files for own in file.users)
+        self._contexts = _first((own.name, own.context) for file in files for own in file.contexts)
         self.current = next((f.current_context for f in files if f.current_context), "")
 
     @property
@@ -268,6 +270,13 @@ def find_kubeconfig(named: str | None) -> Kubeconfig | None:
     paths = [Path(part).expanduser() for part in listed.split(os.pathsep) if part]
     found = [path for path in paths if path.exists()]
     return Kubeconfig(found) if found else None
+
+
+def _first(entries: Iterable[tuple[str, T]]) -> dict[str, T]:
+    by_name: dict[str, T] = {}
+    for name, entry in entries:
+        by_name.setdefault(name, entry)
+    return by_name
 
 
 def _read(path: Path) -> _File:

@@ -316,9 +316,8 @@ class SpreadBlocked(Diagnosis):
 
     def _on_counts(self, other: str) -> str:
         low = self.others[0]
-        pods = (
-            f"{'at least ' if len(self.others) > 1 else ''}{agree(low, 'one pod', f'{low} pods')}"
-        )
+        at_least = "at least " if len(self.others) > 1 else ""
+        pods = at_least + agree(low, "one pod", f"{low} pods")
         fewer = str(self.minimum or "none")
         if self.max_skew > 1 and len(self.domains) > 1:
             fewer = "fewer"
