@@ -43,6 +43,7 @@ _TOKEN_SHAPES: Final = {
 _PATTERNS: Final = (
     r"(?i)()-----BEGIN[\w -]{0,100}PRIVATE KEY(?s:.*?)(?:-----END[A-Z ]{0,50}-----|$)",
     r"(hooks\.slack\.com/|\.webhook\.office\.com/|discord\.com/api/webhooks/)[^\s\"']+",
+    r"""((?<!\S)(?:--user|-u)[ =]{0,5}\\?(["'])[^:"']{0,64}:)(?:(?!\2).)+""",
     r"""((?<!\S)(?:--user[ ='"]|-u)[ =]{0,5}["']?[^\s:]{0,64}:)(?:"[^"]*"|'[^']*'|\S+)""",
     r"""(?i)((?:-H|--header)[ =]{0,5}["']key: {0,5})[^\s"']+""",
     r"(?i)(\b(?:Bearer|Basic|Authorization:\s{0,5}(?:Api-)?Token)[ \t])(?!auth\b|token\b)\S+",

@@ -134,6 +134,9 @@ def test_name_stays_readable(name):
         '{"name":"DB_PASSWORD","value":"hunter2"}',
         r"{\"name\":\"DB_PASSWORD\",\"value\":\"hunter2\"}",
         "{Name:ACCESS_KEY Value:hunter2 ValueFrom:nil}",
+        'curl -u "Jo Doe:hunter2" https://example.com',
+        "curl --user='jo:my hunter2' https://example.com",
+        r'sh -c "curl -u \"Jo Doe:hunter2\" https://example.com"',
     ],
 )
 def test_value_after_the_name_of_a_credential_is_hidden(message):

@@ -425,3 +425,10 @@ def test_events_alone_give_the_warning_that_names_the_error():
     text = "\n".join([head, placed, pull, row.format("1m", "Error: ImagePullBackOff"), ""])
 
     assert "403 Forbidden" in " ".join(diagnosis(text)["story"])
+
+
+def test_described_node_gets_no_command_that_refuses_text():
+    screen = ask("why", "node/minikube", "-f", str(PASTED / "anti-affinity-1.34.txt")).out
+
+    assert "kschedx why dev/kv-server-1 --node=minikube" in screen
+    assert "simulate-drain" not in screen

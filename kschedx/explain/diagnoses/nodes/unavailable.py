@@ -117,7 +117,7 @@ class DrainHeldUp(NodeStateDiagnosis):
         yield ManualStep(
             f"Let the drain end, by loosening PodDisruptionBudget {evidence.name(self.budget)}.",
             (f"The drain then evicts {name_pods(self.pods, evidence)}, which may cause downtime.",),
-            confirm=kschedx("simulate-drain", self.nodes[0]),
+            confirm="" if evidence.snapshot.unknown else kschedx("simulate-drain", self.nodes[0]),
             approach=Approach.DISTURB,
         )
 

@@ -515,6 +515,6 @@ class NoPendingPod(WorkloadDiagnosis):
         if isinstance(item, Node) and (key := min(evidence.cluster.waiting, default="")):
             command = kschedx("why", key, options=[f"--node={node}"])
             yield reading_step(f"See why {key} does not get this node.", command)
-        if node and isinstance(item, Node | PodDisruptionBudget):
+        if node and isinstance(item, Node | PodDisruptionBudget) and not evidence.snapshot.unknown:
             command = kschedx("simulate-drain", node, options=["--ignore-daemonsets"])
             yield reading_step(f"See what a drain of {node} would do.", command)
