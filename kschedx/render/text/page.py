@@ -11,8 +11,6 @@ from collections.abc import Iterable, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
-from rich.cells import cell_len
-
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 from kschedx.api.words import Paragraph, format_count
@@ -273,6 +271,14 @@ def write_remainder(page: Page, count: int, noun: str) -> None:
         page.prose(f"and {format_count(count, f'more {noun}')}", style="quiet", indent=2)
 
 
+def _width(text: str) -> int:
+    if text.isascii() and text.isprintable():
+        return len(text)
+    from rich.cells import cell_len
+
+    return cell_len(text)
+
+
 def write_rows(
     page: Page, rows: Sequence[Sequence[str]], *, right: Sequence[int] = (), header: bool = False
 ) -> None:
@@ -280,9 +286,9 @@ def write_rows(
 
     `right` has the numbers of the right-aligned columns. With `header`, the first row is dim.
     """
-    widths = [max(map(cell_len, column)) for column in zip(*rows, strict=True)]
+    widths = [max(map(_width, column)) for column in zip(*rows, strict=True)]
     left_over = min(page.width, PIPE_WIDTH) - sum(widths[:-1]) - 2 * len(widths)
-    longest_word = max((cell_len(word) for row in rows for word in row[-1].split()), default=0)
+    longest_word = max((_width(word) for row in rows for word in row[-1].split()), default=0)
     needed = max(longest_word, min(widths[-1], _MIN_LAST_WIDTH))
     stacked = len(widths) > _MAX_UNSTACKED and left_over < needed
     for number, row in enumerate(rows):
@@ -294,9 +300,9 @@ def write_rows(
         if not stacked:
             page.prose(cells[-1], indent=2, prefix="  ".join([*cells[:-1], ""]), style=style)
         elif not style:
-            prefix = f"{cells[0].strip():>{max(cell_len(r[0].strip()) for r in rows[header:])}}  "
+            prefix = f"{cells[0].strip():>{max(_width(r[0].strip()) for r in rows[header:])}}  "
             page.prose(" ".join(row[1:-1]), indent=2, prefix=prefix)
-            page.prose(row[-1], indent=4 + cell_len(prefix))
+            page.prose(row[-1], indent=4 + _width(prefix))
 
 
 def write_footer(page: Page, sentence: str, *, gap: bool = True) -> None:

@@ -66,8 +66,8 @@ MAX_NEAR_ITEMS: Final = 5000
 """Maximum number of objects that one request for Warnings or for owners returns."""
 MAX_DELAY_SECONDS: Final = 60.0
 
-_NEAR_SECONDS: Final = 0.02
-_NEAR_CONNECTIONS: Final = 6
+_HANDSHAKE_SECONDS: Final = 0.002
+_MIN_CONNECTIONS: Final = 3
 _SHORT_BYTES: Final = 1024
 _OK: Final = 200
 _FORBIDDEN: Final = 403
@@ -209,8 +209,8 @@ class Lister:
 
     @property
     def connections(self) -> int:
-        """The number of requests to send at once. To a near server, a TLS handshake costs more."""
-        return _NEAR_CONNECTIONS if self._round_trip < _NEAR_SECONDS else CONNECTIONS
+        """The number of requests to send at once: as many TLS handshakes as fit in a round trip."""
+        return int(max(_MIN_CONNECTIONS, min(CONNECTIONS, self._round_trip / _HANDSHAKE_SECONDS)))
 
     def version(self) -> tuple[str | None, str]:
         """Return the server's Kubernetes version and its current time."""
