@@ -517,6 +517,14 @@ def _why_unknown(
             return f"its {name} is not modelled"
         if pods.replicas and _shrinks(pods, was) and not place.resource.known.scales_down:
             return "its operator refuses to scale down, and then applies no other change"
+        old = was.get(pods.prefix, pods)
+        grows = pods.replicas // pods.shards > old.replicas // old.shards
+        if (
+            rules.times == "shards"
+            and pods.shards < old.shards
+            and (grows or pods.spec != old.spec)
+        ):
+            return "its operator may delete or keep the shards that it removes"
         inherits = rules.own_template and place.value(rules.own_template) is None
         if inherits and not pods.inherited and not has_pods:
             kind = PARTS[place.resource.group, place.resource.kind][0]

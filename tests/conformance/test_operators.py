@@ -40,6 +40,14 @@ def test_no_patch_removes_a_node_affinity_if_the_operator_then_adds_its_own(tmp_
     assert {own.outcome for own in verdicts(record, tmp_path)} == {EQUAL}
 
 
+def test_fewer_shards_with_more_replicas_are_not_checked(tmp_path):
+    records = read(FOLDER / "fewer-shards.jsonl.gz")
+
+    found = [own for each in records for own in verdicts(each, tmp_path) if own.about == "changed"]
+
+    assert [own.outcome for own in found] == [NOT_CHECKED] * 2
+
+
 def test_order_of_replacement_is_that_of_eck():
     records = read(FOLDER / "eck-order.jsonl.gz")
 
