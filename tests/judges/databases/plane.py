@@ -101,10 +101,10 @@ class OperatedPlane(ControlPlane):
         return options, {"WEBHOOK_CERT_DIR": str(folder)}
 
     def create(self, item: Raw) -> None:
-        """Create an object. A webhook may need some time to come up."""
+        """Create an object. A webhook needs time to come up, and so does a CRD that has changed."""
         for _ in range(UP_SECONDS):
             status, said = self.api.call("POST", path_of(item), item)
-            if "failed calling webhook" not in json.dumps(said):
+            if status != 503 and "failed calling webhook" not in json.dumps(said):
                 break
             time.sleep(1)
         assert status < 300, (item, said)
