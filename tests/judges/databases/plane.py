@@ -16,11 +16,12 @@ from tests.judges.workloads.managers import documents_in, make_certificate
 _CRDS: Final = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
 _INSIDE: Final = "KSCHEDX_ONLY_LOOPBACK"
 PATIENCE_SECONDS: Final = 90
-"""How long Zalando's operator waits for a new pod. As it is shipped, that is 10 minutes."""
+"""How long Zalando's operator waits for a pod. As it is shipped, that is 10 minutes."""
 SYNC_SECONDS: Final = 30
 """How often it looks at a resource again. As it is shipped, that is every 30 minutes."""
 _ZALANDO: Final = {
     "pod_label_wait_timeout": f"{PATIENCE_SECONDS}s",
+    "pod_deletion_wait_timeout": f"{PATIENCE_SECONDS}s",  # it can miss the event of a deletion
     "resync_period": f"{SYNC_SECONDS}s",
     "repair_period": f"{SYNC_SECONDS}s",
     "workers": "64",  # a resource that waits blocks its worker
