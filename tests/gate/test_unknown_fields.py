@@ -42,6 +42,9 @@ def unknown(path):
         ("Elasticsearch", "spec.nodeSets.1.later"),
         ("Elasticsearch", "spec.nodeSets.1.podTemplate.spec.later"),
         ("RayCluster", "spec.workerGroupSpecs.0.later"),
+        ("RayCluster", "spec.workerGroupSpecs.0.template.spec.containers.0.later"),
+        ("Elasticsearch", "spec.nodeSets.1.podTemplate.spec.containers.0.resource"),
+        ("Cluster", "spec.resources.request"),
     ],
 )
 def test_new_resource_with_an_unknown_field_is_not_checked(run, kind, path):
@@ -57,7 +60,25 @@ def test_unknown_field_of_a_leader_worker_set_is_not_checked(run):
 
 
 def test_field_of_the_crd_that_is_not_read_passes(found):
-    assert found(RUNNING, [postgres(storage={"size": "1Gi", "later": 1})]) == []
+    assert found(RUNNING, [postgres(storage={"size": "1Gi", "resizeInUseVolumes": True})]) == []
+
+
+@pytest.mark.parametrize(
+    ("kind", "spec", "path"),
+    [
+        ("Cluster", {"storage": {"size": "1Gi", "later": SECRET}}, "storage.later"),
+        ("Prometheus", {"tolerations": [{"key": "a", "later": SECRET}]}, "tolerations.later"),
+        ("postgresql", {"sidecars": [{"name": "a", "later": SECRET}]}, "sidecars.later"),
+        ("Cluster", {"postgresql": {"parameters": {SECRET: "1"}}}, ""),
+        ("postgresql", {"users": {SECRET: []}}, ""),
+    ],
+)
+def test_names_are_tested_at_every_depth_but_not_the_keys_of_maps(run, kind, spec, path):
+    item = NEW[kind][0]("1")
+
+    answer = run(NODES, [item | {"spec": item["spec"] | spec}], "-o", "json")
+
+    assert reasons(answer) == ([unknown(f"spec.{path}")] if path else [])
 
 
 def test_unknown_field_hides_no_error(found):

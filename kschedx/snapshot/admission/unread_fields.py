@@ -31,21 +31,24 @@ def with_unread_fields(item: T, whole: Any) -> T:
 
 
 @cache
-def _crd_fields() -> dict[tuple[str, str], list[str]]:
-    """Return the fields that the operators' CRDs define, by the kind and the path of their object."""
+def _crd_fields() -> dict[str, dict[str, str]]:
+    """Return the fields of each type in the operators' CRDs, each with its own type or "".
+
+    The type of a resource's `spec` has the name of its kind.
+    """
     from importlib import resources
 
     text = (resources.files(__package__) / "crd_fields.tsv").read_text()
-    rows = (line.split("\t") for line in text.splitlines())
-    return {(kind, path): names.split() for kind, path, names in rows}
+    rows = (line.split() for line in text.splitlines())
+    return {name: dict(own.partition(":")[::2] for own in fields) for name, *fields in rows}
 
 
-def _unknown_fields(kind: str, path: str, value: Any) -> Iterator[tuple[str, Any]]:
-    known = _crd_fields().get((kind, path), ())
+def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str, Any]]:
+    known = _crd_fields().get(type_name, {})
     for own in value if isinstance(value, list) else (value,):
         for name, part in own.items() if known and isinstance(own, dict) else ():
             if name in known:
-                yield from _unknown_fields(kind, f"{path}.{name}", part)
+                yield from _unknown_fields(known[name], f"{path}.{name}", part)
             elif part is not None:
                 yield f"{path}.{name}", part
 

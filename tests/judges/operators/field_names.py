@@ -2,23 +2,26 @@
 
     python -m tests.judges.operators.field_names CRDS.yaml... >kschedx/snapshot/admission/crd_fields.tsv
 
-The files are the CRDs of the versions in docs/custom-resources.md. Only the objects of which kschedx reads a
-field get a row: any other object is known as a whole.
+The files are the CRDs of the versions in docs/custom-resources.md. Each row is a type of object: its name, then its
+fields. A field that holds such objects has their type after a colon. Maps, metadata and free-form objects have none.
 """
 
 import sys
 from collections.abc import Iterator
+from functools import reduce
 from pathlib import Path
 from typing import Any
 
 from msgspec import inspect
 
 from kschedx.api.pod import PodSpec, PodTemplate
-from kschedx.ecosystem.operators import POD_SPEC
+from kschedx.ecosystem.operators import CONTAINERS, INIT_CONTAINERS, POD_SPEC
 from kschedx.snapshot.custom_resources import TYPES, shape_of
 from kschedx.snapshot.kinds import ALL
 from tests.judges.workloads.managers import documents_in
 
+Fields = dict[str, "Fields"]
+"""The fields of an object, each with its own. An object without any may have all."""
 _OTHER_PODS = {"zookeeper", "jmxTrans"}
 """Fields of older versions of Strimzi whose pods kschedx does not know."""
 
@@ -35,40 +38,67 @@ def _shape(info: inspect.Type) -> Any:
     return None
 
 
-def _rows(shape: Any, schema: Any, path: str) -> Iterator[tuple[str, set[str]]]:
+def _union(first: Fields, second: Fields) -> Fields:
+    return {name: _union(first.get(name, {}), second.get(name, {})) for name in first | second}
+
+
+def _defined(schema: Any) -> Fields:
+    if "items" in schema:
+        return _defined(schema["items"])
+    if schema.get("x-kubernetes-preserve-unknown-fields"):
+        return {}
     stated = schema.get("properties", {})
-    if shape == POD_SPEC:
-        yield path, {*stated, *PodSpec.__struct_encode_fields__}
-    elif isinstance(shape, list):
-        yield from _rows(shape[0], schema.get("items", {}), path)
-    elif isinstance(shape, dict):
-        if shape.get("spec") == POD_SPEC:
-            yield path, {"metadata", "spec"}
-        elif stated and not path.endswith(".metadata"):
-            yield path, {*stated, *(name for name in shape if "/" not in name)} - _OTHER_PODS
-        for name, inner in shape.items():
-            yield from _rows(inner, stated.get(name, {}), f"{path}.{name}")
+    return {name: {} if name == "metadata" else _defined(own) for name, own in stated.items()}
+
+
+def _pod_specs(fields: Fields) -> Iterator[Fields]:
+    yield from [fields] if {"nodeName", "overhead"} <= set(fields) else ()
+    for inner in fields.values():
+        yield from _pod_specs(inner)
+
+
+def _with_read_fields(fields: Fields, shape: Any, pod: Fields) -> Fields:
+    """Add the fields that kschedx reads. Some CRDs do not describe their pods or containers."""
+    if isinstance(shape, list):
+        return _with_read_fields(fields, shape[0], pod)
+    if shape in (POD_SPEC, CONTAINERS, INIT_CONTAINERS):
+        return _union(fields, pod if shape == POD_SPEC else pod[CONTAINERS])
+    if isinstance(shape, dict) and shape.get("spec") == POD_SPEC:
+        return {"metadata": {}, "spec": pod}
+    if not (isinstance(shape, dict) and fields):
+        return fields
+    read = (name for name in shape if "/" not in name)
+    return fields | {own: _with_read_fields(fields.get(own, {}), shape[own], pod) for own in read}
+
+
+def _row(fields: Fields, types: dict[str, str]) -> str:
+    """Return the text for some fields. `types` gets the name for the text of each inner object."""
+    words = []
+    for name, inner in sorted(fields.items()):
+        if (text := _row(inner, types)) and text not in types:
+            taken = sum(own.partition("-")[0] == name for own in types.values())
+            types[text] = f"{name}-{taken + 1}"
+        words.append(f"{name}:{types[text]}" if text else name)
+    return " ".join(words)
 
 
 def main(*files: str) -> None:
     kinds = {(own.groups[0], own.kind): own for own in ALL if own.custom}
-    rows: dict[tuple[str, str], set[str]] = {}
+    specs: dict[tuple[str, str], Fields] = {}
     for crd in (own["spec"] for file in files for own in documents_in(Path(file))):
-        if (key := (crd["group"], crd["names"]["kind"])) not in kinds:
-            continue
-        shape = (
-            shape_of(*key) if key in TYPES else _shape(inspect.type_info(kinds[key].type))["spec"]
-        )
-        for version in crd["versions"]:
-            schema = version["schema"]["openAPIV3Schema"].get("properties", {}).get("spec", {})
-            for path, names in _rows(shape, schema, "spec"):
-                rows.setdefault((kinds[key].name, path), set()).update(names)
-    # Some CRDs do not describe their pod specs.
-    pod_specs = [names for names in rows.values() if {"nodeName", "overhead"} <= names]
-    shared = set().union(*pod_specs)
-    for (kind, path), names in sorted(rows.items()):
-        known = " ".join(sorted(shared if names in pod_specs else names))
-        sys.stdout.write(f"{kind}\t{path}\t{known}\n")
+        if (key := (crd["group"], crd["names"]["kind"])) in kinds:
+            for version in crd["versions"]:
+                fields = _defined(version["schema"]["openAPIV3Schema"]).get("spec", {})
+                specs[key] = _union(specs.get(key, {}), fields)
+    pod: Fields = {name: {} for name in PodSpec.__struct_encode_fields__}
+    pod = reduce(_union, (own for spec in specs.values() for own in _pod_specs(spec)), pod)
+    types: dict[str, str] = {}
+    for key, spec in sorted(specs.items()):
+        kind = kinds[key]
+        shape = shape_of(*key) if key in TYPES else _shape(inspect.type_info(kind.type))["spec"]
+        known = {name: own for name, own in spec.items() if name not in _OTHER_PODS}
+        sys.stdout.write(f"{kind.name}\t{_row(_with_read_fields(known, shape, pod), types)}\n")
+    sys.stdout.writelines(sorted(f"{name}\t{text}\n" for text, name in types.items()))
 
 
 if __name__ == "__main__":
