@@ -78,11 +78,6 @@ _CHECKS: Final = (
 The later the check that fails, the closer the pod is to getting a node.
 """
 _NO_TYPES: Final = (candidates.NO_INSTANCE_TYPES, candidates.ALL_TYPES_FILTERED_OUT)
-_MAX_WAITING_PODS_FOR_FIXES: Final = 500
-"""With more pending pods than this, no fixes are searched for.
-
-Testing one fix takes a whole Karpenter pass over all pending pods.
-"""
 _MAX_PLANNED_PODS: Final = 2000
 """The budget of the search for a change of one NodePool: the pending pods of all its passes."""
 
@@ -138,9 +133,6 @@ class KarpenterAnswers:
         if reason:
             return replace(base, reason=reason)
         waiting = len(planned.refused) + sum(len(node.pods) for node in planned.new)
-        if with_fixes and waiting > _MAX_WAITING_PODS_FOR_FIXES:
-            skipped = f"no change of a NodePool was tried, because too many pods wait ({waiting})"
-            base, with_fixes = replace(base, notes=(*base.notes, skipped)), False
         limits = SearchLimits(max_fixes=1, max_trials=_MAX_PLANNED_PODS // max(waiting, 1))
         answers = tuple(self._answers(planned, pod, snapshot, limits if with_fixes else None))
         stopped = (
@@ -221,9 +213,9 @@ class KarpenterAnswers:
         request = request_of(pod, snapshot, self._settings)
         for name, reason in planned.refusals_of(pod).items():
             template = planned.templates[name]
-            edits = _remedies(reason, template, request)
+            edits = list(_remedies(reason, template, request))
             problem = _NodePoolProblem(edits, pod, self._cluster, snapshot, self._plan)
-            found = search(problem, limits) if limits else Fixes()
+            found = search(problem, limits) if limits and edits else Fixes()
             fix = next(iter(found.items), None)
             edit = fix.edits[0] if fix is not None else None
             unread = self._zones_unread(reason, template)

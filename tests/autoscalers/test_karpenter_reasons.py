@@ -29,13 +29,13 @@ def test_reason_names_the_label_that_the_node_pool_cannot_provide(text: str) -> 
 
 
 def test_answer_says_when_too_many_pods_wait_for_a_search_of_fixes(monkeypatch) -> None:
-    question = (*QUESTIONS["autoscaler/limit-is-reached"], "--details")
-    assert "no change of a NodePool was tried" not in ask(*question).out
-    monkeypatch.setattr("kschedx.autoscalers.karpenter_answer._MAX_WAITING_PODS_FOR_FIXES", 0)
+    question = QUESTIONS["autoscaler/limit-is-reached"]
+    assert "Raise limits.cpu" in ask(*question).out
+    monkeypatch.setattr("kschedx.autoscalers.karpenter_answer._MAX_PLANNED_PODS", 0)
 
-    screen = ask(*question).out
+    screen = " ".join(ask(*question).out.split())
 
-    assert "no change of a NodePool was tried" in screen
+    assert "NodePool default. The search for a value stopped, as many pods wait." in screen
     assert "Raise limits.cpu" not in screen
 
 

@@ -38,6 +38,7 @@ class ManualStep(Edit):
     """
     prefers_anti_affinity: bool = False
     """Whether the step makes the pod's required anti-affinity preferred."""
+    why_untested: str = "A replay cannot test this."
 
     @property
     def message(self) -> str:
@@ -45,8 +46,8 @@ class ManualStep(Edit):
 
     @property
     def untested(self) -> tuple[str, ...]:
-        """A note that the step cannot be tested by simulation; empty if the step changes nothing."""
-        return ("A replay cannot test this.",) if self.changes else ()
+        """A note that the step was not tested by simulation; empty if the step changes nothing."""
+        return (self.why_untested,) if self.changes else ()
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         return self.instructions

@@ -8,6 +8,7 @@ from typing import Final, Self
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.lazy_regex import lazy_compile
+from kschedx.api.record import replace
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
 from kschedx.api.record import Record
@@ -269,7 +270,10 @@ class AutoscalerHeldBack(LacksRoom):
         action = action.format(limit=limit, group=group, autoscaler=self.autoscaler)
         is_fault = self.obstacle in (Obstacle.NOT_READY, Obstacle.FAULT)
         approach = Approach.REPAIR if is_fault else Approach.ADD_CAPACITY
-        yield ManualStep(action, confirm=confirm, approach=approach, targeted=True)
+        step = ManualStep(action, confirm=confirm, approach=approach, targeted=True)
+        if scale_up.nearest is not None and scale_up.nearest.limit_hit:
+            step = replace(step, why_untested="The search for a value stopped, as many pods wait.")
+        yield step
 
 
 def _common_group(evidence: Evidence) -> str:
