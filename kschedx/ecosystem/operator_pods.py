@@ -147,6 +147,7 @@ class PodRules(Record):
     times: str = ""
     """The field that multiplies the number of pods, such as Prometheus's shards."""
     times_at_most: str = ""
+    may_keep_shards: bool = False
     default_resources: Amounts = field(default_factory=dict)
     adds_container: bool = False
     """Whether the operator adds `container`, so that all stated containers are sidecars."""
@@ -231,7 +232,12 @@ def _monitoring(program: str, times: str = "") -> PodRules:
     }
     labels |= {"operator.prometheus.io/name": "{name}"} if program == "prometheus" else {}
     return PodRules(
-        program, f"{program}-{{name}}", labels=labels, times=times, pod_spec_overrides=True
+        program,
+        f"{program}-{{name}}",
+        labels=labels,
+        times=times,
+        may_keep_shards=True,
+        pod_spec_overrides=True,
     )
 
 

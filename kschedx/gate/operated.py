@@ -515,7 +515,7 @@ def _why_unknown(
             return f"the value of {invalid} is not valid"
         for name in overriding_fields(place):
             return f"its {name} is not modelled"
-        if reason := _why_shrinking_is_unknown(pods, was.get(pods.prefix, pods)):
+        if reason := _why_shrinking_is_unknown(pods, was):
             return reason
         inherits = rules.own_template and place.value(rules.own_template) is None
         if inherits and not pods.inherited and not has_pods:
@@ -524,10 +524,11 @@ def _why_unknown(
     return ""
 
 
-def _why_shrinking_is_unknown(pods: PodSet, old: PodSet) -> str:
-    if 0 < pods.replicas < old.replicas and not pods.place.resource.known.scales_down:
+def _why_shrinking_is_unknown(pods: PodSet, was: _Sets) -> str:
+    old = was.get(pods.prefix, pods)
+    if pods.replicas and _shrinks(pods, was) and not pods.place.resource.known.scales_down:
         return "its operator refuses to scale down, and then applies no other change"
-    loses_shards = pods.place.rules.times == "shards" and pods.shards < old.shards
+    loses_shards = pods.place.rules.may_keep_shards and pods.shards < old.shards
     grows = pods.replicas // pods.shards > old.replicas // old.shards
     if loses_shards and (grows or pods.spec != old.spec):
         return "its operator may delete or keep the shards that it removes"
