@@ -81,6 +81,12 @@ def test_names_are_tested_at_every_depth_but_not_the_keys_of_maps(run, kind, spe
     assert reasons(answer) == ([unknown(f"spec.{path}")] if path else [])
 
 
+def test_field_that_is_indented_beside_the_spec_is_not_checked(run):
+    answer = run(NODES, [postgres() | {"resources": {}, "status": {"later": 1}}], "-o", "json")
+
+    assert reasons(answer) == [unknown("resources")]
+
+
 def test_unknown_field_hides_no_error(found):
     assert [rule for rule, _ in found(NODES, [postgres("5", later=1)])] == [
         "unschedulable",

@@ -34,7 +34,7 @@ def with_unread_fields(item: T, whole: Any) -> T:
 def _crd_fields() -> dict[str, dict[str, str]]:
     """Return the fields of each type in the operators' CRDs, each with its own type or "".
 
-    The type of a resource's `spec` has the name of its kind.
+    The type of a resource has the name of its kind.
     """
     from importlib import resources
 
@@ -48,14 +48,14 @@ def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str
     for own in value if isinstance(value, list) else (value,):
         for name, part in own.items() if known and isinstance(own, dict) else ():
             if name in known:
-                yield from _unknown_fields(known[name], f"{path}.{name}", part)
+                yield from _unknown_fields(known[name], f"{path}{name}.", part)
             elif part is not None:
-                yield f"{path}.{name}", part
+                yield f"{path}{name}", part
 
 
 def with_unknown_fields(item: T, whole: Any) -> T:
     """Return an operator's resource with an annotation for the fields that no known CRD defines."""
-    found = sorted(_unknown_fields(item.kind_name, "spec", value_at(whole, "spec")), key=repr)
+    found = sorted(_unknown_fields(item.kind_name, "", whole), key=repr)
     paths = few_names(sorted({path for path, _ in found}))
     return with_annotation(item, _UNKNOWN, f"{hash(repr(found))} {paths}") if found else item
 

@@ -22,6 +22,7 @@ from tests.judges.workloads.managers import documents_in
 
 Fields = dict[str, "Fields"]
 """The fields of an object, each with its own. An object without any may have all."""
+_HEAD: Fields = {name: {} for name in ("apiVersion", "kind", "metadata", "status")}
 _OTHER_PODS = {"zookeeper", "jmxTrans"}
 """Fields of older versions of Strimzi whose pods kschedx does not know."""
 
@@ -97,7 +98,12 @@ def main(*files: str) -> None:
         kind = kinds[key]
         shape = shape_of(*key) if key in TYPES else _shape(inspect.type_info(kind.type))["spec"]
         known = {name: own for name, own in spec.items() if name not in _OTHER_PODS}
-        sys.stdout.write(f"{kind.name}\t{_row(_with_read_fields(known, shape, pod), types)}\n")
+        if known.get("volumeClaimTemplates") == {}:  # OpenKruise does not describe them
+            known["volumeClaimTemplates"] = (
+                _HEAD | pod["volumes"]["ephemeral"]["volumeClaimTemplate"]
+            )
+        whole = _HEAD | {"spec": _with_read_fields(known, shape, pod)}
+        sys.stdout.write(f"{kind.name}\t{_row(whole, types)}\n")
     sys.stdout.writelines(sorted(f"{name}\t{text}\n" for text, name in types.items()))
 
 
