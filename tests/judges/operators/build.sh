@@ -11,7 +11,7 @@ operators='
 cloudnative-pg github.com/cloudnative-pg/cloudnative-pg v1.30.2 config/crd/bases/*_clusters.yaml
 zalando github.com/zalando/postgres-operator v1.14.0 manifests/postgresql.crd.yaml
 rabbitmq github.com/rabbitmq/cluster-operator/v2 v2.16.0 config/crd/bases/*.yaml
-prometheus github.com/prometheus-operator/prometheus-operator v0.92.1 example/prometheus-operator-crd/*_@(prometheuses|alertmanagers).yaml
+prometheus github.com/prometheus-operator/prometheus-operator v0.95.2 example/prometheus-operator-crd/*_@(prometheuses|alertmanagers).yaml
 eck github.com/elastic/cloud-on-k8s/v3 v3.5.0 config/crds/v1/all-crds.yaml
 kuberay github.com/ray-project/kuberay/ray-operator v1.8.0 config/crd/bases/*_rayclusters.yaml'
 read -r _ module version crds < <(grep "^$operator " <<<"$operators")
@@ -23,13 +23,8 @@ mkdir -p program
 cp main.go "$operator.go" program
 export GOTOOLCHAIN=auto CGO_ENABLED=0
 # Only a module below the operator's own path may import its internal packages.
-printf 'module %s/oracle\n\ngo 1.26.6\n\n' "$module" >go.mod
+printf 'module %s/oracle\n\ngo 1.26.10\n\n' "$module" >go.mod
 awk 'NF { print "require", $2, $3 }' <<<"$operators" >>go.mod
-if [[ $operator == prometheus ]]; then # the others ask for a newer version of its types
-  for part in apis/monitoring client; do
-    echo "replace $module/pkg/$part => $module/pkg/$part $version"
-  done >>go.mod
-fi
 # Without optimization, the build takes much less time.
 go build -mod=mod -gcflags='all=-N -l -dwarf=false' -ldflags='-s -w' -o "$dir/oracle" ./program
 shopt -s extglob

@@ -21,7 +21,7 @@ func makePrometheus(
 ) (*appsv1.StatefulSet, error)
 
 //go:linkname makeAlertmanager github.com/prometheus-operator/prometheus-operator/pkg/alertmanager.makeStatefulSet
-func makeAlertmanager(*slog.Logger, *monitoringv1.Alertmanager, alertmanager.Config, string, *operator.ShardedSecret) (*appsv1.StatefulSet, error)
+func makeAlertmanager(*slog.Logger, *monitoringv1.Alertmanager, alertmanager.Config, string, string, *operator.ShardedSecret) (*appsv1.StatefulSet, error)
 
 func build(question *Question) ([]Set, error) {
 	logger := slog.New(slog.DiscardHandler)
@@ -29,7 +29,7 @@ func build(question *Question) ([]Set, error) {
 	reloader.Image = operator.DefaultPrometheusConfigReloaderImage
 	if question.Kind == "Alertmanager" {
 		settings := alertmanager.Config{ReloaderConfig: reloader, AlertmanagerDefaultBaseImage: operator.DefaultAlertmanagerBaseImage}
-		owner, err := makeAlertmanager(logger, decoded[monitoringv1.Alertmanager](question.Resource), settings, "", &operator.ShardedSecret{})
+		owner, err := makeAlertmanager(logger, decoded[monitoringv1.Alertmanager](question.Resource), settings, "", "", &operator.ShardedSecret{})
 		if err != nil {
 			return nil, err
 		}
