@@ -49,7 +49,7 @@ No further simulation starts once the scheduler has checked a pod against a node
 
 
 class Race(Enum):
-    """A race that may recur in a simulation. It is decided once, and then always ends alike."""
+    """A race that may recur in a simulation. `Choices.happens` decides how it ends."""
 
     NEW_POD_OVERTAKES = auto()
     """The Pending pods of the snapshot are in back-off when room becomes free."""
@@ -106,11 +106,15 @@ class Choices:
         return choice
 
     def happens(self, race: Race) -> bool:
-        """Return whether the race ends as its name says. Only the first call is a choice."""
+        """Return whether the race ends as its name says. The first call chooses how it always ends.
+
+        `WORKERS_LAG` has a third option, with which each call is a choice of its own.
+        """
         if race not in self.races:
             self.races[race] = len(self.made)
-            self.choose(2)
-        return self.made[self.races[race]] == 1
+            self.choose(3 if race is Race.WORKERS_LAG else 2)
+        always = self.made[self.races[race]]
+        return (always if always in (0, 1) else self.choose(2)) == 1
 
     def repeat(self) -> Choices:
         """Return new Choices that repeat this order of events in another simulation."""

@@ -6,6 +6,7 @@ import json
 import os
 import re
 import subprocess
+import sys
 import time
 from collections.abc import Iterator, Mapping
 from pathlib import Path
@@ -122,12 +123,12 @@ class Recorder:
             for case, items in steps.items():
                 for item in items[step : step + 1]:
                     self._create(item, case)
-            self._kubelets.settle(_PAUSE_SECONDS)
+            self._settle_or_drop(steps, _PAUSE_SECONDS)
         for _ in range(UP_SECONDS):  # on a new plane, the controllers may still be starting
-            if all(any(self._items({"kind": "Pod"}, own, _OF_WEB)) for own in cases):
+            if all(any(self._items({"kind": "Pod"}, own, _OF_WEB)) for own in steps):
                 break
             self._kubelets.settle(1)
-        self._kubelets.settle(STILL_SECONDS)
+        self._settle_or_drop(steps, STILL_SECONDS)
         records = {}
         for case, items in steps.items():
             web = next(own for own in items if own["metadata"]["name"] == "web")
@@ -142,6 +143,17 @@ class Recorder:
             }
             self._kubelets.logs.pop(case, None)
         return records
+
+    def _settle_or_drop(self, steps: dict[str, list[Raw]], seconds: float) -> None:
+        """Remove the cases in which pods preempt each other forever. They have no state to start from."""
+        while restless := self._kubelets.settle(seconds, limit=60) & steps.keys():
+            case = max(restless, key=lambda own: len(self._kubelets.logs[own]))
+            sys.stdout.write(f"{case} is not recorded: it never comes to rest before its change\n")
+            self._remove(case, next(o for o in steps.pop(case) if o["metadata"]["name"] == "web"))
+
+    def _remove(self, case: str, web: Raw) -> None:
+        for item in (web, *({"kind": kind} for kind in _LISTED.split()[::-1])):
+            self._api.call("DELETE", _collection(item, case), {"gracePeriodSeconds": 0})
 
     def _patch(self, record: Raw, patch: Raw) -> None:
         case, web = record["id"], record["manifest"]
@@ -174,9 +186,9 @@ class Recorder:
     def rollouts(self, cases: Mapping[str, Scenario]) -> list[Raw]:
         """Run one rollout after the other, so that they hardly disturb each other."""
         records, restless = self._prepare(cases), set[str]()
-        for case, scenario in cases.items():
-            records[case]["patch"] = _in_case(scenario.patches, case)
-            records[case] |= {"assume": "new-revision-never-ready"} if scenario.never_ready else {}
+        for case, record in records.items():
+            record["patch"] = _in_case(cases[case].patches, case)
+            record |= {"assume": "new-revision-never-ready"} if cases[case].never_ready else {}
         for step in range(max(len(own.patches) for own in cases.values())):
             for record in records.values():
                 for patch in record["patch"][step : step + 1]:
@@ -214,7 +226,6 @@ class Recorder:
             record |= {"restless": True} if case in restless else {}
             record["log"] = self._kubelets.logs.pop(case, [])
         for case, record in records.items():
-            for item in (record["manifest"], *({"kind": kind} for kind in _LISTED.split()[::-1])):
-                self._api.call("DELETE", _collection(item, case), {"gracePeriodSeconds": 0})
+            self._remove(case, record["manifest"])
         self._api.call("DELETE", "/api/v1/nodes")
         return list(records.values())
