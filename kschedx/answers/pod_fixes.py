@@ -7,10 +7,11 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.unknown_fields import may_offer
-from kschedx.api.pod import Pod
+from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, join_names
+from kschedx.api.workloads.named_pods import with_copied_resources
 from kschedx.cluster.node_kinds import is_autopilot, is_one_computer
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision
@@ -33,8 +34,10 @@ from kschedx.fixes.edits.nodes import AddNode, RemoveTaint
 from kschedx.fixes.edits.placement import AddToleration, KeepOnOneNode, RunBeside
 from kschedx.fixes.edits.workloads import ReduceReplicas
 from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.fixes.operator_jobs import RecreateJob
 from kschedx.fixes.order import ROLLBACK_PLACE, sort_key
 from kschedx.fixes.pods import Hints, fixes_for_pod
+from kschedx.fixes.resource_fields import ResourceFields
 
 if TYPE_CHECKING:
     from kschedx.simulate.control_plane import ControlPlane
@@ -80,6 +83,7 @@ class PodFixSearch(Record, dict=True):
             *self._autoscaler_fixes(),
             *map(Fix.of_manual_step, self._mismatch_steps()),
             *self._rollout_fixes(),
+            *filter(None, [self._new_job]),
             *(fix for fix in found if all(fix.edits[:1] != step.edits for step in manual)),
         )
         items = tuple(sorted((*items, *self._last_fixes(items)), key=sort_key))
@@ -100,7 +104,9 @@ class PodFixSearch(Record, dict=True):
         return tuple(dict.fromkeys((*own, *self._grow_machine())))
 
     def _reaches_cause(self, step: ManualStep) -> bool:
-        """Return False if the step changes the template, and the cause is a rule that is not in it."""
+        """Return False if the step changes the template, and the cause is not in it."""
+        if step.in_template and self._new_job:
+            return False
         foreign = self.diagnosis.foreign_rule(self.evidence) if step.in_template else None
         return foreign is None or not foreign.replaces_template_steps
 
@@ -232,7 +238,7 @@ class PodFixSearch(Record, dict=True):
         pod, differences = self.evidence.pod, self.evidence.template_differences
         changed = [edit.apply_to_pod(pod) for edit in edits if isinstance(edit, PodEdit)]
         # The template does not reach a pod of an older revision, and k3s reverts its DaemonSets.
-        if changed and (self.evidence.what_if.outdated or service_of(pod)):
+        if changed and (self.evidence.what_if.outdated or self._new_job or service_of(pod)):
             return False
         if any(differences.touched_by(pod, after) for after in changed):
             return False
@@ -284,6 +290,24 @@ class PodFixSearch(Record, dict=True):
             fix = fix or strategy_fix(pod, cluster, control_plane)
         if fix is not None:
             yield _for_rollout(fix)
+
+    @cached_property
+    def _new_job(self) -> Fix | None:
+        """The deletion of an operator's Job, if its pod fits with what the resource states by now."""
+        pod, cluster = self.evidence.pod, self.evidence.cluster
+        edit = RecreateJob.of(pod, cluster.snapshot) if pod.pending else None
+        if edit is None or edit.with_claims is None or self.evidence.attempt.winners:
+            return None
+        if (pods := ResourceFields.of(edit.owner, pod, cluster.snapshot).pods) is None:
+            return None
+        from kschedx.gate.pod_set_change import changed_template
+
+        spec = changed_template(PodTemplate(spec=pod.spec), None, pods).spec
+        new = replace(pod, spec=with_copied_resources(pod.spec, spec))
+        nodes = self.scheduler.attempt(cluster.view(new), cluster, dry_runs=False).winners
+        made = steps((edit,), pod, cluster)
+        fix = Fix((edit,), f"fits {join_names(nodes, 'or')}", nodes, steps=made)
+        return replace(fix, approach=Approach.REPAIR, targeted=True) if nodes else None
 
     def _rollback_fixes(self, manual: Sequence[ManualStep]) -> Iterator[Fix]:
         """Yield the rollback of the pod's workload, if its previous revision runs or would run."""

@@ -43,7 +43,6 @@ from kschedx.simulate.scenarios.rollout.change import (
 )
 from kschedx.simulate.scenarios.rollout.description import describe, format_requests
 from kschedx.simulate.scenarios.rollout.fixes import (
-    compare_policies,
     new_nodes_by_size,
     rollout_fixes,
 )
@@ -52,6 +51,7 @@ from kschedx.simulate.scenarios.rollout.new_pods import (
     extra_pods,
     search_blocking_pod,
 )
+from kschedx.simulate.scenarios.rollout.policies import compare_policies
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, Search
 from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout, waits_for_deletion
 from kschedx.simulate.scenarios.rollout.story import RolloutTeller

@@ -62,6 +62,8 @@ class Additions(Record):
     """The fields that override others in a way that is not derived."""
     annotations: tuple[str, ...] = ()
     """The annotations that do so."""
+    jobs: Mapping[str, bool] = field(default_factory=dict)
+    """The container of each Job that prepares a new pod, and whether a new Job needs new claims."""
 
     @property
     def read_paths(self) -> dict[str, Any]:
@@ -78,7 +80,9 @@ def _sized(cpu: str, memory: str) -> dict[str, str]:
 
 
 COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
-    ("postgresql.cnpg.io", "Cluster"): Additions(unknown=("plugins",), annotations=(POD_PATCH,)),
+    ("postgresql.cnpg.io", "Cluster"): Additions(
+        unknown=("plugins",), annotations=(POD_PATCH,), jobs={"initdb": False, "join": True}
+    ),
     ("acid.zalan.do", "postgresql"): Additions(
         requests=_sized("100m", "100Mi"),  # as in the configuration that it comes with
         for_sidecars=True,

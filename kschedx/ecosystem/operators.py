@@ -405,10 +405,10 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
         then="",
         job_notes={
-            "join": "Delete its claims too, which are still empty.",
+            "join": "Delete its claims too, unless they have data.",
             **dict.fromkeys(
                 ("initdb", "import", "pgbasebackup", "full-recovery"),
-                "If no new Job appears, recreate the Cluster, which has no data yet.",
+                "If no new Job appears, recreate the Cluster, unless it has data.",
             ),
         },
         resource="clusters/v1",

@@ -173,6 +173,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
             *("ingest", "ml", "remote_cluster_client", "transform"),
         ),
         stuck=StuckPod.ANY,
+        is_compared=True,
         init_containers_follow=True,
         tier_order=tuple(_eck_roles("data", f"data_{own}") for own in _COLDEST_FIRST),
         quorum=3,

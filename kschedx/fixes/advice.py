@@ -43,6 +43,7 @@ def advise(  # noqa: PLR0913 - each is an option
     *,
     namespace: str | None = None,
     new: bool = False,
+    several_sets: bool = False,
     unit: Callable[[str], Unit] | None = None,
 ) -> Fixes:
     """Add explanatory sentences and YAML diffs to each fix that does not have them yet.
@@ -53,7 +54,9 @@ def advise(  # noqa: PLR0913 - each is an option
     """
     namespace = pod.namespace if namespace is None else namespace
     workload = _workload(pod, cluster.snapshot, namespace)
-    words = Wording(pod, cluster, namespace, workload, new=new, unit=unit)
+    words = Wording(
+        pod, cluster, namespace, workload, new=new, several_sets=several_sets, unit=unit
+    )
     items: list[Fix] = []
     for fix in fixes.items:
         down = any(not dip.lowest for earlier in items for dip in earlier.dips)

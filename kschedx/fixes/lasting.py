@@ -3,7 +3,7 @@
 Commands whose change would be reverted are removed from the fix.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
@@ -37,14 +37,17 @@ from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import KUBELET, Edit, PodEdit, Step, Wording
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.priority import RaisePriority
+from kschedx.fixes.operator_jobs import RecreateJob
 from kschedx.fixes.owners import (
     Operated,
     deliverer,
     find_object,
     operator_of,
     operator_of_pod,
+    operators_of_pod,
     part_of,
     pause_of,
+    whole_resource,
 )
 from kschedx.fixes.resource_fields import ResourceFields
 from kschedx.fixes.resource_patch import changed_settings, resource_patch
@@ -108,7 +111,7 @@ def make_lasting(
 
 
 def with_deletion(places: list[Lasting], edits: Sequence[Edit], words: Wording) -> list[Lasting]:
-    """End the patches of a custom resource by deleting its Pending pod, if nothing replaces that.
+    """End the patches of a custom resource by deleting its Pending pod or Job, if that would stay.
 
     The deletion waits until the operator has passed the change on to the pod's StatefulSet.
     """
@@ -117,6 +120,8 @@ def with_deletion(places: list[Lasting], edits: Sequence[Edit], words: Wording) 
     real, changes = snapshot.get(Pod, pod.key), [e for e in edits if isinstance(e, PodEdit)]
     if not (top and changes and real and real.pending):
         return places
+    if job := RecreateJob.of(pod, snapshot):
+        return [*places, Lasting(job.step(pod, words.cluster))]
     row, wait = REPLACEMENTS.get((top.group, top.kind), UNLISTED), ""
     if isinstance(item, StatefulSet) and top.known.then and not item.replaces_waiting_pods:
         wait = await_revision_command(item.namespace, item.name, item.status.update_revision)
@@ -198,8 +203,11 @@ def _in_operator(
         return Lasting(replace(step, owner=str(operated), command=""), (advice,))
     resource = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
     source = deliverer(resource, snapshot) if resource is not None else None
-    patch = None
-    if own and edits and resource and not resource.metadata.controller:
+    # A patch changes only one set of pods, and has no effect while an old Job stays.
+    patch, job = None, RecreateJob.of(pod, snapshot)
+    job_stays = job and not job.step(pod, words.cluster).command
+    is_partial = job_stays or (words.several_sets and known.parts)
+    if own and edits and resource and not (resource.metadata.controller or is_partial):
         patch = resource_patch(resource, part_of(operated, pod), pod, edits)
     command = patch.command if patch and not source else ""
     reverted = step.command and not command
@@ -210,6 +218,8 @@ def _in_operator(
     verb = "manages" if by_label or inherited else "owns"
     untested = known.resource and (operated.group, operated.kind) not in COMPARED
     sentences = [_set_in(operated, owned, verb), NOT_COMPARED if untested else "", *fields]
+    if words.new and patch and command and isinstance(patch.change, tuple):
+        sentences.append("Add it to your manifest too, as applying that replaces the whole list.")
     if pause := pause_of(operated, pod.namespace, snapshot):
         sentences.append(f"{pause}, so the change waits until you resume it.")
     if source is not None:
@@ -236,6 +246,8 @@ def _fields(
     known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
     sentences = []
     fields = ResourceFields.of(operated, pod, snapshot)
+    if words.several_sets and known.parts:  # the field then has a placeholder for the set
+        fields = replace(fields, pods=None)
     diff, settings = None, [REPLICAS] if edit is not None and edit.scales_to is not None else []
     before = after = dict[str, Any]()
     if isinstance(edit, PodEdit):
@@ -247,6 +259,7 @@ def _fields(
             and settings
             and all(f".{NODE_AFFINITY}" in own or own.endswith(SELECTOR) for own in places)
         ):
+            before, after = (fields.without_copies(spec, snapshot) for spec in (before, after))
             diff = diff_of(str(operated), before, after, fields.pod_spec)
     elif isinstance(edit, ManualStep) and edit.prefers_anti_affinity:
         settings, before = [ANTI_AFFINITY], with_value({}, f"{ANTI_AFFINITY}.{REQUIRED}", [{}])
@@ -259,22 +272,29 @@ def _fields(
     sentences += dict.fromkeys(known.notes.get(each, "") for each in settings)
     if settings == [REPLICAS] and not known.scales_down:
         sentences.append("Its operator refuses to scale down, so you cannot undo this.")
-    replaced = any(each.replaces_waiting_pods for each in controllers(pod, snapshot))
-    needless = words.new or (replaced and known.then == MAY_NEED_DELETION)
-    job = pod.metadata.controller
-    if (
-        own
-        and job
-        and job.kind == "Job"
-        and known.then in ("", MAY_NEED_DELETION)
-        and not words.new
-    ):
-        sentences.append(f"Then delete Job {job.name}, which keeps its old settings.")
-        sentences += (known.job_notes.get(each.name, "") for each in pod.spec.containers)
-    elif own and isinstance(edit, PodEdit) and not needless:
-        sentences.append(known.then)
-    row = REPLACEMENTS.get((operated.group, operated.kind))
-    if own and row is not None and row.ignores_priority and "priorityClassName" in settings:
-        sentences.append(f"{row.operator} replaces no pod for a priority class.")
-        sentences.append(MAY_NEED_DELETION if pod.metadata.uid else "Only new pods get it.")
+    if own:
+        sentences += _after_change(edit, settings, operated, words)
     return sentences, diff
+
+
+def _after_change(
+    edit: Edit | None, settings: Sequence[str], operated: Operated, words: Wording
+) -> Iterator[str]:
+    """Yield sentences on how a change of the resource reaches the pod, and the running pods."""
+    known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
+    replaced = any(each.replaces_waiting_pods for each in controllers(pod, snapshot))
+    changes_pod = isinstance(edit, PodEdit) and not words.new
+    if not words.new and (job := RecreateJob.of(pod, snapshot)):
+        yield f"Then delete Job {job.job}, which keeps its old settings."
+        yield from job.caveats(words)
+    elif changes_pod and not (replaced and known.then == MAY_NEED_DELETION):
+        yield known.then
+    row = REPLACEMENTS.get((operated.group, whole_resource(operated, pod).kind))
+    if row and row.ignores_priority and "priorityClassName" in settings:
+        yield f"{row.operator} replaces no pod for a priority class."
+        yield MAY_NEED_DELETION if pod.metadata.uid else "Only new pods get it."
+        changes_pod &= len(settings) > 1
+    if row and row.deletes_pods and changes_pod:
+        ready = (p for p in snapshot.all(Pod).values() if p.namespace == pod.namespace and p.ready)
+        if any(operated in operators_of_pod(other, snapshot) for other in ready):
+            yield f"{row.operator} also restarts each running pod that this changes."

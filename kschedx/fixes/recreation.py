@@ -100,7 +100,7 @@ def recreate_claim_command(
     if unused_by is None:
         is_unbound = [{"op": "test", "path": "/status/phase", "value": "Pending"}]
         return replace_command(item, is_unbound, patch)
-    return join_commands([_still_waits(unused_by), replace_command(item, patch)])
+    return join_commands([still_waits(unused_by), replace_command(item, patch)])
 
 
 def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None) -> str:
@@ -113,14 +113,14 @@ def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None)
     is_unbound = kubectl("wait", *item, "--timeout=0", "--for=jsonpath={.status.phase}=Pending")
     return join_commands(
         [
-            _still_waits(unused_by) if unused_by else is_unbound,
+            still_waits(unused_by) if unused_by else is_unbound,
             kubectl("delete", *item, "--wait=false"),
             kubectl("delete", "pod", pod, "-n", namespace, "--wait=false", "--ignore-not-found"),
         ]
     )
 
 
-def _still_waits(pod: Pod) -> str:
+def still_waits(pod: Pod) -> str:
     """Return a command line that fails unless this very pod still waits for its first node."""
     states = f"jsonpath={{.metadata.uid}}={pod.metadata.uid}", "condition=PodScheduled=false"
     check = partial(kubectl, "wait", "pod", pod.name, "-n", pod.namespace, "--timeout=0")

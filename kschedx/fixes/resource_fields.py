@@ -12,9 +12,9 @@ from kschedx.cluster.operated.places import places_of
 from kschedx.cluster.operated.pod_sets import PodSet, pod_set, with_value
 from kschedx.cluster.operated.run_pods import STAGES, Stage
 from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
-from kschedx.ecosystem.operators import CONTAINERS, REPLICAS, RESOURCES
+from kschedx.ecosystem.operators import CONTAINERS, INIT_CONTAINERS, REPLICAS, RESOURCES
 from kschedx.fixes.diffs import changed_keys
-from kschedx.fixes.owners import Operated, part_of, whole_resource
+from kschedx.fixes.owners import Operated, followers_of, part_of, whole_resource
 from kschedx.snapshot.custom_resources import TYPES, CustomResource, key_of_items, value_at
 from kschedx.snapshot.files.field_path import FieldPath, Where
 from kschedx.snapshot.snapshot import Snapshot
@@ -44,6 +44,14 @@ class ResourceFields(Record):
     def pod_spec(self) -> str:
         path = self.operated.known.pod_spec
         return str(next(self.pods.place.fields(path))) if self.pods else f"spec.{path}"
+
+    def without_copies(self, spec: Spec, snapshot: Snapshot) -> dict[str, Any]:
+        """Return a pod spec without the init containers whose resources the operator fills in."""
+        pod, stated = self.pod, self.pods.spec.get(INIT_CONTAINERS, ()) if self.pods else ()
+        copies = {name for c in pod.spec.containers for name in followers_of(pod, c.name, snapshot)}
+        copies -= {own.get("name") for own in stated if own.get(RESOURCES)}
+        kept = [own for own in spec.get(INIT_CONTAINERS, ()) if own.get("name") not in copies]
+        return {**spec, INIT_CONTAINERS: kept} if copies else dict(spec)
 
     def sentences(self, settings: Sequence[str], before: Spec, after: Spec) -> list[str]:
         """Return sentences that name the field for each setting in which two pod specs differ."""
@@ -100,7 +108,7 @@ def _changes(
         keys = changed_keys(old, new) if isinstance(old, dict) and isinstance(new, dict) else ()
         yield tuple(setting.split(".")), [(key,) for key in keys]
         return
-    for group in (CONTAINERS, "initContainers"):
+    for group in (CONTAINERS, INIT_CONTAINERS):
         for pair in zip(before.get(group, ()), after.get(group, ()), strict=False):
             details: list[FieldPath] = [
                 (side, name)

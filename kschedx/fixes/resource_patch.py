@@ -88,7 +88,9 @@ class _Editor:
         self._raises_limits = Place(resource).additions.raises_limits
         self.document = {"spec": copy.deepcopy(resource.spec)}
         self._pod = pod.with_spec(priority=None)  # computed from the class, in no manifest
-        if all(own.name != self._rules.container for own in pod.spec.containers):
+        mains = self._rules.container, *Place(resource).additions.jobs
+        self._main = next((own.name for own in pod.spec.containers if own.name in mains), "")
+        if not self._main:
             raise _InexactError  # a helper, such as a connection pooler
         paths = known.read_paths
         if known.parts:
@@ -168,7 +170,7 @@ class _Editor:
         return path or f"{self._pod_spec()}.{setting}"
 
     def _set_resources(self, before: Any, after: Any) -> None:
-        main = self._rules.container
+        main = self._main
         was, now = ({c["name"]: c.get(RESOURCES) for c in s["containers"]} for s in (before, after))
         if list(changed_keys(was, now)) != [main]:
             raise _InexactError

@@ -100,7 +100,7 @@ def test_all_counts_each_resource_once_and_states_its_basis():
         f"{r.workload.kind} {r.workload.name}": r.controller_basis for r in report.rollouts
     } == {
         "Cluster pg": "compared",
-        "Elasticsearch es": "source",
+        "Elasticsearch es": "compared",
         "Kafka k": "source",
         "Ledger l": "assumed",
         "StatefulSet prometheus-k8s": "compared",

@@ -131,4 +131,4 @@ def test_check_says_if_a_rollout_is_known_only_from_the_source(run, name, rivals
 
     text = " ".join(run([*NODES, *pods, *rivals], [make("3500m")]).out.split())
 
-    assert ("is known only from the operator's source" in text) == (name in ("ECK", "Strimzi"))
+    assert ("is known only from the operator's source" in text) == (name == "Strimzi")

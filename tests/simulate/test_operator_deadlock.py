@@ -46,6 +46,7 @@ CASES = [
         operators.eck("x", "3", *NODES),
         ["x-es-data-2", "x-es-data-1", "x-es-data-0"],
         "spec.nodeSets[NAME].podTemplate.spec.priorityClassName",
+        "compared",
     ),
     Case(
         "postgresql/x",

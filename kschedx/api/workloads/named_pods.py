@@ -20,6 +20,18 @@ def copies_of_resources(spec: PodSpec, container: Container) -> tuple[str, ...]:
     return tuple(step.name for step in steps if step.resources == own)
 
 
+def with_copied_resources(old: PodSpec, new: PodSpec) -> PodSpec:
+    """Give a container's new resources to the init containers that have its old ones."""
+    resources = {container.name: container.resources for container in new.containers}
+    for container in (own for own in old.containers if own.name in resources):
+        now, names = resources[container.name], copies_of_resources(new, container)
+        followed = (
+            replace(c, resources=now) if c.name in names else c for c in new.init_containers
+        )
+        new = replace(new, init_containers=tuple(followed))
+    return new
+
+
 class NamedPod(Struct, frozen=True):
     """A pod that keeps its name and its claims when it is replaced."""
 
@@ -40,14 +52,7 @@ class NamedPod(Struct, frozen=True):
         old, new = self.template.spec, template.spec
         if new.priority_class_name != old.priority_class_name and new.priority == old.priority:
             new = replace(new, priority=None, preemption_policy=None)  # the old class's values
-        resources = {container.name: container.resources for container in new.containers}
-        for container in old.containers if self.init_containers_follow else ():
-            now, names = resources.get(container.name), copies_of_resources(new, container)
-            followed = (
-                replace(c, resources=now) if now is not None and c.name in names else c
-                for c in new.init_containers
-            )
-            new = replace(new, init_containers=tuple(followed))
+        new = with_copied_resources(old, new) if self.init_containers_follow else new
         return replace(self, template=replace(template, spec=new))
 
 

@@ -17,7 +17,7 @@ from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, Templated, Workload
 from kschedx.cluster.names import object_name
-from kschedx.cluster.ownership import ordinal, owner_of, pods_by_owner, pods_of
+from kschedx.cluster.ownership import Owner, ordinal, owner_of, pods_by_owner, pods_of
 from kschedx.cluster.programs import programs_of
 from kschedx.cluster.revisions import (
     FieldChange,
@@ -43,7 +43,7 @@ from kschedx.fixes.commands import delete_command, describe_command, kubectl
 from kschedx.fixes.edits.corrections import CorrectValue, UndoRollout
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.owners import operator_of_pod, pause_of, whole_resource
+from kschedx.fixes.owners import operator_of, operator_of_pod, pause_of, whole_resource
 
 _PLACEMENT: Final = lazy_compile(
     r"\bresources\.|hostPort|claimName|ClassName|^(nodeSelector|affinity|tolerations|topology|schedul)"
@@ -292,12 +292,18 @@ def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead
             (c.image, c.resources) for c in own.spec.containers
         ]
 
-    created, controller = pod.metadata.creation_timestamp or "", owner_of(pod.metadata)
+    wanted = {owner_of(pod.metadata): version(pod)}
+    if owner is not None and row.deletes_pods:  # it takes all its StatefulSets in one rollout
+        for own in snapshot.all(StatefulSet).values():
+            if own.namespace == pod.namespace and operator_of(own) == top:
+                wanted[Owner.of(own)] = own.status.update_revision
+    created, by_owner = pod.metadata.creation_timestamp or "", pods_by_owner(snapshot)
     old = sum(
-        own.ready
-        and version(own) != version(pod)
-        and (own.metadata.creation_timestamp or "") < created
-        for own in (pods_by_owner(snapshot).get(controller, ()) if controller else ())
+        own.ready and version(own) != new
+        for controller, new in wanted.items()
+        if controller and new
+        for own in by_owner.get(controller, ())
+        if owner or (own.metadata.creation_timestamp or "") < created
     )
     if old:
         pods, subject = format_count(old, "old pod"), f"{top.kind} {pod.namespace}/{top.name}"

@@ -37,6 +37,8 @@ class Wording(Record):
     """Whether the edit being described gets the pod a node by itself, without other edits."""
     new: bool = False
     """Whether the pod is yet to be made from a new template, so that nothing needs a restart."""
+    several_sets: bool = False
+    """Whether the fix also changes other sets of an operator's pods than that of `pod`."""
     unit: Callable[[str], Unit] | None = None
     """The function that gives the unit in which the rest of the answer has a resource."""
 

@@ -1,4 +1,4 @@
-"""python -m tests.judges.databases record BINARIES zalando|cloudnative-pg|rabbitmq COUNT SEED FILE
+"""python -m tests.judges.databases record BINARIES zalando|cloudnative-pg|rabbitmq|eck COUNT SEED FILE
 python -m tests.judges.databases judge FILE...
 
 `record` builds the operator if need be, and needs `unshare` and `ip`. BINARIES has the control plane;
@@ -41,7 +41,7 @@ def judge(*files: str) -> int:
         found = {own["id"]: list(differences(own, Path(folder))) for own in records}
     sys.stdout.writelines(f"{name}: {own}\n" for name in found for own in found[name])
     failed, stuck = sum(map(bool, found.values())), sum("stuck" in own for own in records)
-    sys.stdout.write(f"{failed} of {len(records)} upgrades differ; {stuck} got stuck\n")
+    sys.stdout.write(f"{failed} of {len(records)} cases differ; {stuck} got stuck\n")
     return int(failed > 0 or not stuck)
 
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# build.sh zalando|cloudnative-pg|rabbitmq DIR
+# build.sh zalando|cloudnative-pg|rabbitmq|eck DIR
 #
 # Builds the whole operator, unchanged, into DIR/NAME/manager. DIR/NAME/module links to its sources, which have its manifests.
 # The versions are those of ../operators/build.sh, whose Go module and build cache it shares.
@@ -17,4 +17,5 @@ case $1 in
 zalando) go build -C "$home/module/" "${options[@]}" ./cmd ;; # it needs its own, older client-go
 cloudnative-pg) go build -mod=mod "${options[@]}" "$module/cmd/manager" ;;
 rabbitmq) go build -mod=mod "${options[@]}" "$module" ;;
+eck) go build -mod=mod "${options[@]}" "$module/cmd" ;;
 esac

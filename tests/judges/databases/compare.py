@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import json
+import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 
+from kschedx.api.json_patch import patched
 from kschedx.api.release import parse_release
 from kschedx.gate.delivery import ManifestChange, plan_delivery
 from kschedx.schedulers.kube.cycle import KubeScheduler
@@ -35,14 +37,17 @@ def summary(pod: Raw) -> Raw:
 
 
 def _first_pods(record: Raw) -> list[Raw]:
-    return [own for own in record["before"]["items"] if own["kind"] == "Pod" and is_instance(own)]
+    items = record["stuck" if record["paste"] == "start" else "before"]["items"]
+    return [own for own in items if own["kind"] == "Pod" and is_instance(own)]
 
 
 def is_done(record: Raw, pods: Sequence[Raw]) -> bool:
-    """Whether all pods are new, Ready and alike."""
+    """Whether all pods are new and Ready, and those of each set are alike."""
     old = {own["metadata"]["uid"] for own in _first_pods(record)}
     new = [own for own in pods if own["ready"] and own["uid"] not in old]
-    return len(new) == len(old) and len({(own["image"], own["cpu"]) for own in new}) == 1
+    sizes = {(own["name"].rpartition("-")[0], own["cpu"]) for own in new}
+    are_alike = len({own["image"] for own in new}) == 1 and len(sizes) == len(dict(sizes))
+    return len(new) == len(record["lags"]) and are_alike
 
 
 def answer(record: Raw, folder: Path, *words: str) -> str:
@@ -66,16 +71,27 @@ def _why(record: Raw) -> tuple[str, ...]:
 
 
 def commands_for(record: Raw, folder: Path) -> list[str]:
-    """Return the lines of `--fix N`, for the first fix that changes something by commands alone."""
+    return [own for own in _script(record, folder).splitlines() if own and not own.startswith("#")]
+
+
+def manifest_to_apply(record: Raw, folder: Path) -> Raw:
+    """Return the new resource, with the patch of a fix if the fix says to add it there."""
+    words = _script(record, folder).replace("\n#", "") if record["paste"] == "before" else ""
+    if "Add it to your manifest" not in words:
+        return record["new"]
+    return patched(record["new"], json.loads(shlex.split(record["commands"][-1])[-1]))
+
+
+def _script(record: Raw, folder: Path) -> str:
+    """Return the output of `--fix N`, for the first fix that changes something by commands alone."""
     is_before = record["paste"] == "before"
     words = _upgrade(record) if is_before else _why(record)
     report = json.loads(answer(record, folder, *words, "-o", "json"))
     fixes = report["fixes"] if is_before else report["explanations"][0]["fixes"]["items"]
     for number, fix in enumerate(fixes, 1):
         if fix["replayed"] and all(own["command"] for own in fix["steps"]):
-            text = answer(record, folder, *words, "--fix", str(number))
-            return [line for line in text.splitlines() if line and not line.startswith("#")]
-    return []
+            return answer(record, folder, *words, "--fix", str(number))
+    return ""
 
 
 def _by_role(record: Raw, names: Sequence[str]) -> list[str]:
@@ -126,6 +142,9 @@ def _verdicts(record: Raw) -> tuple[str, ...]:
 
 def differences(record: Raw, folder: Path) -> Iterator[str]:
     """Yield what is wrong in the prediction, in `why`, and in the effect of the pasted commands."""
+    if record["paste"] == "start":
+        yield from _fix_differences(record, folder)
+        return
     words = (*_upgrade(record), "--no-fixes", "--no-new-pods", "-o", "json")
     report = json.loads(answer(record, folder, *words))
     if report["outcome"] == "not-checked" and "OnDelete" in json.dumps(record["new"]):

@@ -13,6 +13,7 @@ KINDS: Final = {
     "zalando": ("acid.zalan.do/v1", "postgresql"),
     "cloudnative-pg": ("postgresql.cnpg.io/v1", "Cluster"),
     "rabbitmq": ("rabbitmq.com/v1beta1", "RabbitmqCluster"),
+    "eck": ("elasticsearch.k8s.elastic.co/v1", "Elasticsearch"),
 }
 NAME: Final = "db"
 PRIORITY: Final = "important"
@@ -20,9 +21,11 @@ _PLOTS: Final = (
     *(("", ""), ("rival", "early"), ("small node", "early"), ("", ""), ("rival", "before")),
     *(("", ""), ("rival", "late"), ("small node", "late"), ("", ""), ("large rival", "early")),
     *(("", ""), ("small node", "rollback")),
+    *(("small nodes", "start"), ("small node", "start"), ("taint", "start")),
 )
 """What stops the upgrade, and when a fix is pasted: before the change, or early or late after it.
-Instead of a fix, the old resource may be applied again.
+Instead of a fix, the old resource may be applied again. With "start", there is no upgrade: the
+new resource is created, and its first or a later pod gets no node.
 
 A rival is a Pending pod that takes the freed room. A large one leaves too little to lower the
 request, so a node is added afterwards, to which it can move.
@@ -49,18 +52,29 @@ def case(operator: str, seed: str, number: int) -> Raw:
     manifest = {"apiVersion": version, "kind": kind, "metadata": {"name": NAME, "namespace": name}}
     manifest["spec"] = spec | _resources("2")
     is_local = bool(trouble) or draw.random() < 0.5
-    nodes = {f"{name}-n{own}": "3" if own == small else "4" for own in range(size)}
+    usual = "3" if trouble == "small nodes" else "4"
+    nodes = {f"{name}-n{own}": "3" if own == small else usual for own in range(size)}
+    machines = _machines(name, nodes, is_local=is_local)
+    if trouble == "taint":
+        node = draw.choice([own for own in machines if own["kind"] == "Node"])
+        node["spec"] = {"taints": [{"key": "databases", "effect": "NoSchedule"}]}
+    new = merged(manifest, {"spec": changes[change]})
+    if operator == "eck":
+        if paste in ("before", "start"):  # one patch changes only one node set
+            one = {"nodeSets": [spec["nodeSets"][0] | {"count": size}]}
+            manifest, new = (own | {"spec": own["spec"] | one} for own in (manifest, new))
+        manifest, new = _in_node_sets(manifest), _in_node_sets(new)
     return {
         "id": name,
         "trouble": trouble,
         "primary": draw.randrange(size),
         "lags": draw.sample(range(size), size) if draw.random() < 0.3 else [0] * size,
         "paste": paste,
-        "objects": [*_machines(name, nodes, is_local=is_local), manifest],
+        "objects": [*machines, new if paste == "start" else manifest],
         "rivals": [_rival(name, _RIVALS[trouble])] if trouble in _RIVALS else [],
         "spares": [_node(name, f"{name}-spare", "4")] if trouble == "large rival" else [],
         "old": manifest,
-        "new": merged(manifest, {"spec": changes[change]}),
+        "new": new,
     }
 
 
@@ -117,7 +131,42 @@ def _rabbitmq(draw: random.Random, size: int, name: str, trouble: str) -> tuple[
     }
 
 
-_SPECS: Final = {"zalando": _zalando, "cloudnative-pg": _cloudnative_pg, "rabbitmq": _rabbitmq}
+def _eck(draw: random.Random, size: int, name: str, _: str) -> tuple[Raw, Raw]:
+    masters = draw.choice((size, min(size, 3), 1))
+    claim = {"storageClassName": name, "accessModes": ["ReadWriteOnce"]}
+    claim["resources"] = {"requests": {"storage": "1Gi"}}
+    claims = {"volumeClaimTemplates": [{"metadata": {"name": "elasticsearch-data"}, "spec": claim}]}
+    sets = [
+        {"name": "main", "count": masters},
+        {"name": "data", "count": size - masters, "config": {"node.roles": ["data"]}},
+    ]
+    spec = {
+        "version": "9.1.0",
+        "http": {"tls": {"selfSignedCertificate": {"disabled": True}}},
+        "nodeSets": [own | claims for own in sets if own["count"]],
+    }
+    return spec, {
+        "image": {"version": "9.2.0"},
+        "priority": {"priorityClassName": PRIORITY},
+        "toleration": _TOLERATIONS,
+    }
+
+
+def _in_node_sets(manifest: Raw) -> Raw:
+    """Move the settings of the pods from the spec of an Elasticsearch into each node set."""
+    spec = dict(manifest["spec"])
+    pod = {key: spec.pop(key) for key in ("priorityClassName", "tolerations") if key in spec}
+    pod["containers"] = [{"name": "elasticsearch", "resources": spec.pop("resources")}]
+    spec["nodeSets"] = [own | {"podTemplate": {"spec": pod}} for own in spec["nodeSets"]]
+    return manifest | {"spec": spec}
+
+
+_SPECS: Final = {
+    "zalando": _zalando,
+    "cloudnative-pg": _cloudnative_pg,
+    "rabbitmq": _rabbitmq,
+    "eck": _eck,
+}
 
 
 def _item(kind: str, case: str, name: str, **fields: object) -> Raw:

@@ -39,9 +39,16 @@ def leave_the_network() -> None:
     The operators listen on all addresses, and call their pods on fixed ports.
     """
     if not is_cut_off():
-        command = ["unshare", "--map-root-user", "--net", sys.executable, *sys.orig_argv[1:]]
+        command = ["unshare", "--map-root-user", "--net", "--mount", sys.executable]
+        command += sys.orig_argv[1:]
         os.execvpe(command[0], command, {**os.environ, _INSIDE: "1"})
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+def use_hosts(file: Path) -> None:
+    """Let the programs in this namespace, and no others, look up names in the file."""
+    assert is_cut_off()
+    subprocess.run(["mount", "--bind", file, "/etc/hosts"], check=True)
 
 
 class OperatedPlane(ControlPlane):
@@ -57,9 +64,15 @@ class OperatedPlane(ControlPlane):
         for path in (
             *self._module.glob("config/crd/bases/*.yaml"),
             *self._module.glob("manifests/postgres*.crd.yaml"),
+            *self._module.glob("config/crds/v1/all-crds.yaml"),
         ):
-            self._add_kind(next(documents_in(path)))
-        install = {"zalando": self._zalando, "cloudnative-pg": self._cloudnative_pg}
+            for definition in documents_in(path):
+                self._add_kind(definition)
+        install = {
+            "zalando": self._zalando,
+            "cloudnative-pg": self._cloudnative_pg,
+            "eck": self._eck,
+        }
         options, more = install.get(self._home.name, lambda: (["--metrics-bind-address=0"], {}))()
         environment = {"KUBECONFIG": str(self.kubeconfig), "OPERATOR_NAMESPACE": "default", **more}
         with (self._folder / "manager.log").open("wb") as log:
@@ -85,16 +98,31 @@ class OperatedPlane(ControlPlane):
         name = f"default/{settings['metadata']['name']}"
         return [*options, "-kubeqps=200", "-kubeburst=400"], {"CONFIG_MAP_NAME": name}
 
-    def _cloudnative_pg(self) -> tuple[list[str], Raw]:
+    def _add_webhooks(self) -> tuple[int, Path]:
+        """Register the operator's webhooks. Return their port, and the folder of the certificate."""
         port, folder = free_port(), self._folder / "webhook"
         trust = make_certificate(folder)
-        for end in ("crt", "key"):
-            (folder / f"tls.{end}").rename(folder / f"apiserver.{end}")
         for item in documents_in(self._module / "config/webhook/manifests.yaml"):
             for hook in item["webhooks"]:
                 url = f"https://127.0.0.1:{port}{hook['clientConfig']['service']['path']}"
-                hook["clientConfig"] = {"url": url, "caBundle": trust}
+                hook |= {"clientConfig": {"url": url, "caBundle": trust}, "failurePolicy": "Fail"}
             self.api.create(f"/apis/{item['apiVersion']}/{item['kind'].lower()}s", item)
+        return port, folder
+
+    def _eck(self) -> tuple[list[str], Raw]:
+        port, folder = self._add_webhooks()
+        return [
+            *("manager", "--enable-leader-election=false", "--disable-telemetry"),
+            *("--enable-webhook", "--manage-webhook-certs=false"),
+            *(f"--webhook-port={port}", f"--webhook-cert-dir={folder}"),
+            *("--max-concurrent-reconciles=12", "--kube-client-qps=200"),
+            "--elasticsearch-observation-interval=3s",
+        ], {}
+
+    def _cloudnative_pg(self) -> tuple[list[str], Raw]:
+        port, folder = self._add_webhooks()
+        for end in ("crt", "key"):
+            (folder / f"tls.{end}").rename(folder / f"apiserver.{end}")
         (self._folder / "operator").mkdir()
         for architecture in ("amd64", "arm64"):  # it hashes the programs that it gives to the pods
             (self._folder / f"operator/manager_{architecture}").touch()
@@ -110,7 +138,7 @@ class OperatedPlane(ControlPlane):
             time.sleep(1)
         assert status < 300, (item, said)
         if item["kind"] == "Node":
-            self.change(item, {"spec": {"taints": None}})
+            self.change(item, {"spec": {"taints": item.get("spec", {}).get("taints")}})
 
     def change(self, item: Raw, patch: Raw) -> None:
         path = f"{path_of(item)}/{item['metadata']['name']}"
@@ -123,6 +151,5 @@ def path_of(item: Raw) -> str:
     version, kind = item["apiVersion"], item["kind"].lower()
     namespace = item["metadata"].get("namespace", "")
     base = f"/apis/{version}" if "/" in version else f"/api/{version}"
-    return (
-        f"{base}{namespace and '/namespaces/'}{namespace}/{kind}{'es' if kind[-1] == 's' else 's'}"
-    )
+    plural = f"{kind}es" if kind.endswith(("s", "ch")) else f"{kind}s"
+    return f"{base}{namespace and '/namespaces/'}{namespace}/{plural}"

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
-from tests.judges.databases.compare import commands_for, is_done, summary
+from tests.judges.databases.compare import commands_for, is_done, manifest_to_apply, summary
 from tests.judges.databases.generate import PRIORITY
 from tests.judges.databases.plane import PATIENCE_SECONDS, SYNC_SECONDS, OperatedPlane, path_of
 from tests.judges.databases.stand_ins import Databases, is_instance
@@ -23,6 +23,7 @@ _LIMIT_SECONDS: Final = 1800
 _IN_NAMESPACE: Final = {
     "v1": ("Pod", "PersistentVolumeClaim", "Event"),
     "apps/v1": ("StatefulSet", "ControllerRevision", "Deployment", "ReplicaSet"),
+    "batch/v1": ("Job",),
     "policy/v1": ("PodDisruptionBudget",),
 }
 _OF_CASE: Final = {
@@ -84,8 +85,6 @@ class Recorder:
 
     def _prepare(self, cases: Mapping[str, Raw]) -> None:
         databases = self._databases
-        for item in (_CLASS, *(item for case in cases.values() for item in case["objects"])):
-            self._plane.create(item)
 
         def are_up() -> bool:
             return all(len(databases.ready[name]) == len(cases[name]["lags"]) for name in cases)
@@ -99,14 +98,29 @@ class Recorder:
         self._wait()
 
     def record(self, cases: Mapping[str, Raw]) -> list[Raw]:
-        self._prepare(cases)
+        for item in (_CLASS, *(item for case in cases.values() for item in case["objects"])):
+            self._plane.create(item)
+        upgrades = {name: case for name, case in cases.items() if case["paste"] != "start"}
+        self._prepare(upgrades)
+        starts = self._starts([case for name, case in cases.items() if name not in upgrades])
+        return [*self._upgrades(upgrades), *starts]
+
+    def _head(self, case: Raw) -> Raw:
+        """Return what a record keeps of its case."""
+        kept = {key: own for key, own in case.items() if key not in ("objects", "rivals", "spares")}
+        return kept | {"version": self._plane.api.call("GET", "/version")[1]["gitVersion"]}
+
+    def _starts(self, cases: list[Raw]) -> list[Raw]:
+        records = [self._head(case) | {"stuck": self._dump(case)} for case in cases]
+        for own in records:
+            own["after"] = [summary(pod) for pod in own["stuck"]["items"] if pod["kind"] == "Pod"]
+        self._paste(records, lambda own: is_done(own, self._pods(own)))
+        return [own | {"fixed": self._pods(own)} for own in records]
+
+    def _upgrades(self, cases: Mapping[str, Raw]) -> list[Raw]:
         databases, records = self._databases, []
-        version = self._plane.api.call("GET", "/version")[1]["gitVersion"]
         for name, case in cases.items():
-            kept = {
-                key: own for key, own in case.items() if key not in ("objects", "rivals", "spares")
-            }
-            records.append(kept | {"version": version, "before": self._dump(case)})
+            records.append(self._head(case) | {"before": self._dump(case)})
             databases.deleted[name].clear()
             databases.lowest[name] = len(databases.ready[name])
         self._paste([own for own in records if own["paste"] == "before"], lambda _: True)
@@ -115,8 +129,9 @@ class Recorder:
         racing = [
             name for name in cases if cases[name]["rivals"] and cases[name]["paste"] != "before"
         ]
+        new = {own["id"]: manifest_to_apply(own, self._folder) for own in records}
         for name in dict.fromkeys((*racing, *cases)):
-            self._plane.change(cases[name]["new"], {"spec": cases[name]["new"]["spec"]})
+            self._plane.change(new[name], {"spec": new[name]["spec"]})
             if name in racing:
                 self._wait(lambda own=databases.deleted[name]: bool(own), _BACK_OFF_SECONDS)
         self._wait()

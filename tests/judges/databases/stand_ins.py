@@ -16,6 +16,7 @@ from pathlib import Path
 from typing import ClassVar, Final
 
 from tests.judges.databases.generate import NAME
+from tests.judges.databases.plane import use_hosts
 from tests.judges.live.control_plane import MERGE, Api, Raw
 from tests.judges.live.machines import STATUS
 from tests.judges.workloads.kubelets import Kubelets
@@ -214,7 +215,44 @@ class InstanceManagers(Databases):
         }
 
 
-STAND_INS: Final = {"zalando": Patronis, "cloudnative-pg": InstanceManagers, "rabbitmq": Databases}
+class Elasticsearches(Databases):
+    """A cluster without shards. It is yellow while a node is missing, and never loses its master."""
+
+    port = 9200
+
+    def __init__(self, server: str, cases: Mapping[str, Raw], folder: Path) -> None:
+        super().__init__(server, cases, folder)
+        lines = ["127.0.0.1 localhost"]
+        for case, own in cases.items():  # ECK calls the pods by their names
+            for node_set in own["old"]["spec"]["nodeSets"]:
+                service = f"{NAME}-es-{node_set['name']}"
+                pods = (f"{service}-{number}" for number in range(node_set["count"]))
+                lines += (f"{self._address(case, pod)} {pod}.{service}.{case}" for pod in pods)
+        (folder / "hosts").write_text("\n".join(lines))
+        use_hosts(folder / "hosts")
+
+    def _answer(self, case: str, name: str, path: str, body: Raw) -> Raw | list[Raw]:
+        nodes = {own: {"name": own, "version": "9.1.0"} for own in list(self.ready[case])}
+        match path.partition("?")[0].split("/")[1:]:
+            case ["_nodes", node, "shutdown"]:
+                return {"nodes": [{"node_id": node, "type": "RESTART", "status": "COMPLETE"}]}
+            case ["_nodes", "_all" | "_master", *_]:
+                return {"nodes": nodes}
+            case ["_cluster", "health"]:
+                return {
+                    "status": "green" if len(nodes) == len(self._cases[case]["lags"]) else "yellow"
+                }
+            case ["_cat", "shards"]:
+                return []
+        return {"cluster_uuid": case, "license": {"type": "basic", "status": "active"}}
+
+
+STAND_INS: Final = {
+    "zalando": Patronis,
+    "cloudnative-pg": InstanceManagers,
+    "rabbitmq": Databases,
+    "eck": Elasticsearches,
+}
 
 
 def _server(address: str, port: int, answer: Answer) -> HTTPServer:
@@ -227,7 +265,7 @@ def _server(address: str, port: int, answer: Answer) -> HTTPServer:
             self.end_headers()
             self.wfile.write(text)
 
-        do_POST = do_PATCH = do_GET  # noqa: N815 - the names that the base class calls
+        do_POST = do_PUT = do_PATCH = do_DELETE = do_GET  # noqa: N815 - the names that the base class calls
 
         def log_message(self, *_: object) -> None:
             pass

@@ -8,10 +8,9 @@ from typing import Final, Self
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import replace
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.cluster.node_kinds import has_addresses_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node

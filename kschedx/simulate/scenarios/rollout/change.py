@@ -9,7 +9,8 @@ from kschedx.api.errors import UsageError
 from kschedx.api.pod import Container, Pod, PodTemplate
 from kschedx.api.quantity import canonical
 from kschedx.api.record import replace
-from kschedx.api.workloads.workload import RESTART_ANNOTATION, Rollable, Scalable
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import RESTART_ANNOTATION, REVISION_LABEL, Rollable, Scalable
 from kschedx.cluster.ownership import is_part_of_workload, pods_of
 from kschedx.cluster.revisions import revisions_of
 from kschedx.cluster.workload_progress import outdated
@@ -40,6 +41,12 @@ def is_under_way(item: Rollable, snapshot: Snapshot) -> bool:
         return item.is_rolling_out
     if item.paused or item.partition or not item.replaces_pods:
         return False
+    for member in item.members:
+        own = snapshot.get(StatefulSet, f"{item.namespace}/{member.name}")
+        if own and not own.partition and (revision := own.status.update_revision):
+            found = {pod.labels.get(REVISION_LABEL, revision) for pod in pods_of(snapshot, own)}
+            if found - {revision}:
+                return True
     if revisions_of(item, snapshot)[1:] and outdated(item, pods_of(snapshot, item), snapshot):
         return True
     if item.uses_replica_sets:  # its count of updated pods is also low while it scales up

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, partial
 from itertools import combinations
 from typing import Final
 
@@ -13,6 +13,7 @@ from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
@@ -45,10 +46,9 @@ from kschedx.fixes.new_nodes import models, node_like
 from kschedx.fixes.prices import Dip
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.controllers.kinds import controller_of
-from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
+from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.scenarios.rollout.report import (
     FailedEdits,
-    PolicyOutcome,
     RolloutOutcome,
     RolloutRun,
 )
@@ -74,27 +74,6 @@ MAX_LOOKS_FOR_SEARCH: Final = 5_000_000
 """The work limit for all simulated rollouts of one search for fixes, in checks of a pod on a node."""
 _MAX_NEW_NODES: Final = 50
 _MAX_NODE_SIZES: Final = 2
-
-
-def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
-    """Return the rollout's outcome under the real scheduler and under two proposed changes.
-
-    The changes are the scheduling policies `Hold` and `Reserve`. Both favour the pods of a
-    StatefulSet rollout. The caller passes the real scheduler's outcome as `outcome`.
-    """
-    compared = [PolicyOutcome("today", outcome, _reason(stuck.run))]
-    for policy in (Hold(), Reserve()):
-        if stuck.item.has_ordinals and not (stuck.item.members or stuck.item.name_label):
-            run = stuck.replay(policy=policy).run
-            ending = outcome if run.outcome is RolloutOutcome.DEADLOCK else run.outcome
-            compared.append(PolicyOutcome(policy.name, ending, _reason(run)))
-        else:
-            compared.append(PolicyOutcome(policy.name, None, "only for StatefulSets"))
-    return tuple(compared)
-
-
-def _reason(run: RolloutRun) -> str:
-    return run.step_and_reason if run.outcome.stops else run.reason
 
 
 class RolloutFixes(Record):
@@ -160,7 +139,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         run = self.simulate(edits).run
         if run.outcome.stops:
             failure = Fix(edits)
-            self.failed[failure.codes] = FailedEdits(failure.codes, failure.message, _reason(run))
+            self.failed[failure.codes] = FailedEdits(failure.codes, failure.message, run.ending)
             return self._hold_more_pods(trial, run) or self._lower_further(trial)
         if fewer := next((e for e in _one_step_less(edits) if self._is_as_good(run, e)), None):
             return Trial(fewer)
@@ -227,12 +206,22 @@ class RolloutFixProblem(FixProblem[Trial]):
         has_more = not ready.lowest and item.desired_pods > ready.before
         return (Dip(item.name, ready.before, ready.lowest, has_more),)
 
+    def _changed_sets(self, edits: Edits) -> dict[str, Pod]:
+        """Return a pod of each set of an operator's pods that the edits change, by its controller."""
+        item, sets = self.stuck.worst.rollout.steps[-1], dict[str, Pod]()
+        for own in item.pods if isinstance(item, NamedPods) else ():
+            pod = pod_from_template(own.template, item, item.name, {}, "")
+            changed = (edit.apply_to_pod(pod) for edit in edits if isinstance(edit, PodEdit))
+            if own.selected and any(each != pod for each in changed):
+                sets.setdefault(own.controller.name, pod)
+        return sets
+
     def _reach(self, edits: Edits) -> Iterator[str]:
         """Yield a reminder if the edits change several sets of pods, such as a Kafka's pools."""
-        item = self.stuck.item
-        several = len(item.members) > 1 and len(item.templates) == item.replicas
-        if several and any(isinstance(edit, PodEdit) for edit in edits):
-            yield f"Do this for all pods of {item.kind} {item.name}."
+        item, names = self.stuck.item, sorted(self._changed_sets(edits))
+        if len(names) > 1:
+            whole = len(names) == len(item.members) and f"{item.kind} {item.name}"
+            yield f"Do this for all pods of {whole or join_names(names)}."
 
     def _prices(self, run: RolloutRun) -> Iterator[str]:
         namespace = self.stuck.item.namespace
@@ -248,11 +237,15 @@ class RolloutFixProblem(FixProblem[Trial]):
             yield f"This assumes that the new pods become Ready, unlike {few_names(names)}."
 
     def describe(self, fix: Fix) -> Fix:
-        pod, cluster, item = self.stuck.pod, self.stuck.cluster, self.stuck.worst.item
+        cluster, item = self.stuck.cluster, self.stuck.worst.item
+        pod, *others = self._changed_sets(fix.edits).values() or [self.stuck.pod]
+        tell = partial(advise, new=True, several_sets=bool(others))
         stored = cluster.snapshot.get(type(item), key_of(item))
         corrects = fix.edits in self._of_pod or isinstance(fix.edits[0], LowerRequest)
         if not corrects or stored is None or template_of(stored) == item.template:
-            return replace(fix, steps=steps(fix.edits, pod, cluster))
+            fix = replace(fix, steps=steps(fix.edits, pod, cluster))
+            is_usual = pod == self.stuck.pod and not others  # such fixes get their advice together
+            return fix if is_usual else tell(Fixes((fix,)), pod, cluster).items[0]
         # The fix corrects a template that the cluster does not have yet, so nothing can patch it.
         cluster = cluster.with_objects([item])
         owner = template_owner(pod, cluster.snapshot)
@@ -260,7 +253,7 @@ class RolloutFixProblem(FixProblem[Trial]):
             passed_on = owner.with_template(replace(owner.template, spec=pod.spec))
             cluster = cluster.with_objects([passed_on])
         fix = for_manifests(replace(fix, steps=steps(fix.edits, pod, cluster)))
-        return advise(Fixes((fix,)), pod, cluster, new=True).items[0]
+        return tell(Fixes((fix,)), pod, cluster).items[0]
 
     def _candidates(self) -> Iterator[Edits]:
         """Yield the sets of edits to try, the least effort first."""

@@ -12,6 +12,8 @@ from kschedx.cluster.ownership import owner_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.simulate.controllers.statefulset import stateful_set_revisions
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutOutcome
+from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.world import SchedulingPolicy, World
 
 
@@ -61,3 +63,16 @@ class Reserve(SchedulingPolicy):
 
 def _reservation_key(live: LivePod) -> str:
     return f"{live.key} (reserved)"
+
+
+def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
+    """Return the rollout's outcome under the real scheduler, which is `outcome`, and each policy."""
+    compared = [PolicyOutcome("today", outcome, stuck.run.ending)]
+    for policy in (Hold(), Reserve()):
+        if stuck.item.has_ordinals and not (stuck.item.members or stuck.item.name_label):
+            run = stuck.replay(policy=policy).run
+            ending = outcome if run.outcome is RolloutOutcome.DEADLOCK else run.outcome
+            compared.append(PolicyOutcome(policy.name, ending, run.ending))
+        else:
+            compared.append(PolicyOutcome(policy.name, None, "only for StatefulSets"))
+    return tuple(compared)

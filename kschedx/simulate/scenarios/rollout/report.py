@@ -172,6 +172,10 @@ class RolloutRun(Record):
         return f" at {pod}" if self.steps > 1 else ""
 
     @property
+    def ending(self) -> str:
+        return self.step_and_reason if self.outcome.stops else self.reason
+
+    @property
     def step_and_reason(self) -> str:
         """The step at which the rollout stops and the reason, such as "step 1 of 3: ..."."""
         return f"{self.named_step or f'step {self.step} of {self.steps}'}: {self.reason}"

@@ -110,6 +110,9 @@ class StuckRollout(Record, dict=True):
             return self._simulate_abort(seconds)
         rollout = self.worst.rollout
         last, target = rollout.steps[-1], ""
+        before = self.worst.world.initial.store.pods_of_workload(self.worst.owner)
+        if old.members and not all(live.node for live in before):
+            return None  # its operator may be in a rollout, and the spec before that is unknown
         if is_under_way(old, rollout.snapshot) and not old.update_state:
             previous = previous_revision(old, rollout.snapshot)
             if previous is None or not template_of_revision(previous).spec.containers:

@@ -1,0 +1,58 @@
+"""Replaces a Job with which an operator prepares a new pod. Such a Job keeps its first settings."""
+
+from typing import ClassVar, Self
+
+from kschedx.api.pod import Pod
+from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.cluster.claims import claim_name
+from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.compared_operators import COMPARED, Additions
+from kschedx.ecosystem.operators import MAY_NEED_DELETION
+from kschedx.fixes.commands import join_commands, kubectl
+from kschedx.fixes.edits.edit import Cost, Edit, Step, Wording
+from kschedx.fixes.owners import Operated, operator_of_pod
+from kschedx.fixes.recreation import still_waits
+from kschedx.snapshot.snapshot import Snapshot
+
+
+class RecreateJob(Edit):
+    """An edit that deletes an operator's Job, so that a new one gets the resource's settings."""
+
+    code: ClassVar[str] = "recreate-job"
+    cost: ClassVar[Cost] = Cost.REPAIRED
+    job: str
+    owner: Operated
+    with_claims: bool | None
+    """Whether a new Job needs new claims; None if the real operator was not run with such a Job."""
+
+    @classmethod
+    def of(cls, pod: Pod, snapshot: Snapshot) -> Self | None:
+        job = pod.metadata.controller
+        top = operator_of_pod(pod, snapshot) if job and job.kind == "Job" else None
+        if not (job and top) or top.known.then not in ("", MAY_NEED_DELETION):
+            return None
+        jobs = COMPARED.get((top.group, top.kind), Additions()).jobs
+        known = (jobs[own.name] for own in pod.spec.containers if own.name in jobs)
+        return cls(job.name, top, next(known, None))
+
+    @property
+    def message(self) -> str:
+        return f"delete Job {self.job}{' and its claims' if self.with_claims else ''}"
+
+    def describe(self, words: Wording) -> str:
+        return f"Delete Job {self.job}, which still has earlier settings of {self.owner}."
+
+    def caveats(self, words: Wording) -> tuple[str, ...]:
+        notes = self.owner.known.job_notes
+        return tuple(notes[own.name] for own in words.pod.spec.containers if own.name in notes)
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        volumes, claims = pod.spec.volumes, cluster.snapshot.all(PersistentVolumeClaim)
+        names = [
+            claim_name(pod, v) for v in volumes if self.with_claims and v.persistent_volume_claim
+        ]
+        found = (claims.get(f"{pod.namespace}/{name}") for name in names)
+        is_safe = pod.metadata.uid and all(own and not own.spec.volume_name for own in found)
+        items = *(f"pvc/{name}" for name in names), f"job/{self.job}"
+        commands = still_waits(pod), kubectl("delete", *items, "-n", pod.namespace, "--wait=false")
+        return Step(self.code, self.message, command=join_commands(commands) if is_safe else "")
