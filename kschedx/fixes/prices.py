@@ -56,16 +56,11 @@ def restart_of(edits: Sequence[Edit], words: Wording) -> Restart:
     if not starts and not any(edit.changes_strategy for edit in edits):
         return Restart()
     placed = [p for p in pods_of(snapshot, before) if p.spec.node_name and not p.terminal]
-    ready = sum(map(_is_ready, placed))
+    ready = sum(pod.ready and not pod.terminating for pod in placed)
     lowest = max(0, min(ready, workload.ready_pods_kept(ready, ordinal(words.pod))))
     name = words.name(f"{before.namespace}/{before.name}")
     dip = Dip(name, ready, lowest, has_more=not lowest and before.desired_pods > ready)
     return Restart(starts and bool(placed), dip if lowest < ready else None)
-
-
-def _is_ready(pod: Pod) -> bool:
-    running = pod.status.phase == "Running" if pod.reports_ready is None else pod.reports_ready
-    return running and not pod.terminating
 
 
 def eviction_sentences(edits: Sequence[Edit], keys: Sequence[str], words: Wording) -> Iterator[str]:
