@@ -6,6 +6,8 @@ Differences: none.
 """
 
 from collections.abc import Collection, Iterator
+from dataclasses import dataclass, field
+from itertools import islice
 
 from kschedx.cel.selector import Version
 from kschedx.schedulers.kube.devices.published import PublishedDevice
@@ -36,95 +38,41 @@ def _equal(one: Attribute, other: Attribute) -> bool:
     return one is not None and type(one) is type(other) and one == other
 
 
+@dataclass(eq=False)
 class Constraint:
-    """A constraint on the devices of a ResourceClaim, such as `matchAttribute`."""
+    """The constraint that the devices of a ResourceClaim have the same value of an attribute."""
 
     attribute: str
-    distinct: bool
+    requests: Collection[str]
+    distinct: bool = False
+    """Whether it demands the opposite: that no two devices have the same value."""
+    remembers_values: bool = True
+    """Whether a new device is compared with all chosen ones, not only the last of each request."""
+    _values: dict[object, Attribute] = field(default_factory=dict)
+    _devices: int = 0
 
     def add(self, request: Request, device: PublishedDevice) -> bool:
-        raise NotImplementedError
+        if not _concerns(self.requests, request):
+            return True
+        try:
+            value = device.attribute(self.attribute)
+        except KeyError:
+            return False
+        if any(self._conflicts(value, other) for other in self.chosen_values()):
+            return False
+        self._values[self._devices if self.remembers_values else request[0]] = value
+        self._devices += 1
+        return True
+
+    def _conflicts(self, value: Attribute, other: Attribute) -> bool:
+        return value is None or _equal(value, other) == self.distinct
 
     def remove(self, request: Request) -> None:
         """Remove the device that was last added for the request."""
-        raise NotImplementedError
-
-    def chosen_values(self) -> Iterator[Attribute]:
-        """Yield the attribute values of the devices added so far."""
-        raise NotImplementedError
-
-
-class MatchAttribute(Constraint):
-    """The constraint that all devices have the same value of an attribute."""
-
-    distinct = False
-
-    def __init__(self, attribute: str, requests: Collection[str]) -> None:
-        self.attribute = attribute
-        self._requests = requests
-        self._value: Attribute = None
-        self._devices = 0
-
-    def add(self, request: Request, device: PublishedDevice) -> bool:
-        if not _concerns(self._requests, request):
-            return True
-        try:
-            value = device.attribute(self.attribute)
-        except KeyError:
-            return False
-        if self._devices == 0:
-            self._value = value
-        elif not _equal(value, self._value):
-            return False
-        self._devices += 1
-        return True
-
-    def remove(self, request: Request) -> None:
-        if _concerns(self._requests, request):
+        if _concerns(self.requests, request):
             self._devices -= 1
+            self._values.pop(self._devices if self.remembers_values else request[0], None)
 
     def chosen_values(self) -> Iterator[Attribute]:
-        if self._devices:
-            yield self._value
-
-
-class DistinctAttribute(Constraint):
-    """The constraint that no two devices have the same value of an attribute."""
-
-    distinct = True
-
-    def __init__(
-        self, attribute: str, requests: Collection[str], *, remembers_values: bool
-    ) -> None:
-        """Create the constraint.
-
-        If `remembers_values` is true, a new device is compared with all devices chosen so far.
-        Otherwise it is compared only with the last device chosen for each request.
-        """
-        self.attribute = attribute
-        self._requests = requests
-        self._remembers = remembers_values
-        self._values: dict[object, Attribute] = {}
-        self._devices = 0
-
-    def add(self, request: Request, device: PublishedDevice) -> bool:
-        if not _concerns(self._requests, request):
-            return True
-        try:
-            value = device.attribute(self.attribute)
-        except KeyError:
-            return False
-        if any(value is None or _equal(value, other) for other in self._values.values()):
-            return False
-        self._values[self._devices if self._remembers else request[0]] = value
-        self._devices += 1
-        return True
-
-    def remove(self, request: Request) -> None:
-        if not _concerns(self._requests, request):
-            return
-        self._devices -= 1
-        self._values.pop(self._devices if self._remembers else request[0], None)
-
-    def chosen_values(self) -> Iterator[Attribute]:
-        yield from self._values.values()
+        """Yield the attribute values of the devices added so far; only one if they must match."""
+        return islice(self._values.values(), None if self.distinct else 1)

@@ -19,11 +19,7 @@ from kschedx.engine.causes.devices import (
     RequestNotSupported,
     TooManyDevices,
 )
-from kschedx.schedulers.kube.devices.constraints import (
-    Constraint,
-    DistinctAttribute,
-    MatchAttribute,
-)
+from kschedx.schedulers.kube.devices.constraints import Constraint
 from kschedx.schedulers.kube.devices.holdings import Holdings, Supply, shares_of
 from kschedx.schedulers.kube.devices.published import PublishedDevice
 from kschedx.schedulers.kube.devices.requests import (
@@ -145,10 +141,12 @@ class DeviceSearch:
     def _constraint(self, claim: str, index: int, spec: DeviceConstraint) -> Constraint:
         requests = frozenset(spec.requests)
         if spec.match_attribute is not None:
-            return MatchAttribute(spec.match_attribute, requests)
+            return Constraint(spec.match_attribute, requests)
         if spec.distinct_attribute is not None and self.features.distinct:
             remembers = self.features.distinct_compares_all
-            return DistinctAttribute(spec.distinct_attribute, requests, remembers_values=remembers)
+            return Constraint(
+                spec.distinct_attribute, requests, distinct=True, remembers_values=remembers
+            )
         raise AbortedError(ConstraintNotSupported(claim, index))
 
     def _device_counts(self, alternatives: Sequence[WantedRequest]) -> list[int]:
