@@ -86,15 +86,15 @@ def _sort_cost(values: list[object]) -> int:
 
 def call_cost(function: str, overloads: tuple[Overload, ...], values: list[object]) -> int:
     """Return the cost of a call with these arguments. The cost of join() is computed separately."""
+    if function[0] == "_" and type(values[0]) is int and type(values[-1]) is int:
+        return 1  # an operator on numbers, which a long loop is mostly made of
     sizes = [_size(value) for value in values]
     if function == "join":
         return 0
     if function in _TRAVERSED:
         return _traversal(values[0])
-    if function in _READ_ONCE:
-        return _scan_cost(sizes[0])
-    if function in _READ_TWICE:
-        return _scan_cost(sizes[0], 2)
+    if function in _READ_ONCE or function in _READ_TWICE:
+        return _scan_cost(sizes[0], 1 if function in _READ_ONCE else 2)
     if function in ("find", "findAll"):
         return _scan_cost(1 + sizes[0]) * math.ceil(sizes[1] * _PATTERN)
     if function in ("sort", "@sortByAssociatedKeys", "distinct"):

@@ -1,9 +1,12 @@
 """The class of all subcommands: how they take their options, and the layout of their help."""
 
 import enum
+from functools import cache
 from typing import Any, get_args, get_type_hints
 
 from typer.core import TyperCommand
+
+_type_hints = cache(get_type_hints)
 
 
 class Subcommand(TyperCommand):
@@ -17,7 +20,7 @@ class Subcommand(TyperCommand):
         """
         given, extra, _ = self.make_parser(ctx).parse_args(list(args))
         # Since Python 3.14, typer's wrapper lacks the annotations that `with_groups` sets.
-        types = get_type_hints(getattr(self.callback, "__wrapped__", self.callback))
+        types = _type_hints(getattr(self.callback, "__wrapped__", self.callback))
         values = {}
         for param in self.get_params(ctx):
             value = given.get(param.name)

@@ -6,7 +6,7 @@ when the object is created.
 
 import re
 from collections.abc import Callable, Iterator, Mapping
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any, ClassVar, Final
 
 import msgspec
@@ -106,6 +106,7 @@ class CustomResource(Object, frozen=True, kw_only=True):
         return list(_unreadable(self.spec, "spec"))
 
 
+@lru_cache(maxsize=4096)
 def steps_of(path: str) -> tuple[str, ...]:
     """Split a path at its dots, except those after a backslash."""
     return tuple(step.replace("\\", "") for step in re.split(r"(?<!\\)\.", path))

@@ -3,7 +3,7 @@
 Upstream: sigs.k8s.io/karpenter pkg/scheduling/requirements.go Compatible, Intersects (v1.15.0).
 """
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
 from kschedx.api.selectors import DOES_NOT_EXIST, NOT_IN
 from kschedx.autoscalers.karpenter.refusals import Clash, Clashes, UnknownLabel
@@ -11,23 +11,21 @@ from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, Req
 
 
 def clash(node: Requirements, pod: Requirements) -> Clashes | None:
-    """Return the labels on which the node's and the pod's requirements conflict.
+    """Return the labels on which the node's and the pod's requirements conflict, or None."""
+    found = sorted((Clash(key, pod[key], node[key]) for key in _conflicts(node, pod)), key=str)
+    return Clashes(tuple(found)) if found else None
 
-    A label conflicts if no value satisfies both. Labels that only one side mentions are ignored.
-    Return None if there is no conflict.
-    """
-    few, many = (node, pod) if len(node) <= len(pod) else (pod, node)
-    clashes = []
-    for key in few:
-        if key not in many:
-            continue
-        existing, incoming = node[key], pod[key]
-        if existing.intersects(incoming):
-            continue
-        if _accepts_absence(existing) and _accepts_absence(incoming):
-            continue
-        clashes.append(Clash(key, incoming, existing))
-    return Clashes(tuple(sorted(clashes, key=str))) if clashes else None
+
+def are_compatible(node: Requirements, pod: Requirements) -> bool:
+    """Return whether some value satisfies both sides, for each label that both mention."""
+    return next(_conflicts(node, pod), None) is None
+
+
+def _conflicts(node: Requirements, pod: Requirements) -> Iterator[str]:
+    for key in node.keys() & pod.keys():
+        one, other = node[key], pod[key]
+        if not (one.intersects(other) or (_accepts_absence(one) and _accepts_absence(other))):
+            yield key
 
 
 def _accepts_absence(requirement: KarpenterRequirement) -> bool:

@@ -12,7 +12,7 @@ from kschedx.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.autoscalers.karpenter import room
-from kschedx.autoscalers.karpenter.compatibility import clash, mismatch
+from kschedx.autoscalers.karpenter.compatibility import are_compatible, mismatch
 from kschedx.autoscalers.karpenter.existing import StateNode
 from kschedx.autoscalers.karpenter.machines import DaemonOverheadGroup, ParsedInstanceType
 from kschedx.autoscalers.karpenter.request import ANY_PREFERENCE, without_first_term
@@ -81,9 +81,8 @@ class DaemonPods:
     ) -> bool:
         while True:
             wanted = of_pod(self._pods[index], preferences=False)
-            if (
-                mismatch(requirements, wanted, labels) is None
-                and clash(machine.requirements, wanted) is None
+            if mismatch(requirements, wanted, labels) is None and are_compatible(
+                machine.requirements, wanted
             ):
                 return True
             relaxed = without_first_term(self._pods[index])

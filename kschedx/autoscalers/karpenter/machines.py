@@ -14,7 +14,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record
 from kschedx.autoscalers.karpenter import room
-from kschedx.autoscalers.karpenter.compatibility import clash, mismatch
+from kschedx.autoscalers.karpenter.compatibility import are_compatible, mismatch
 from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
 from kschedx.autoscalers.karpenter.refusals import NoInstanceType, PassedChecks
 from kschedx.autoscalers.karpenter.request import PodToProvision
@@ -245,7 +245,7 @@ class InstanceTypeFilter:
         key = frozenset(own for label, own in requirements.items() if label != HOSTNAME)
         cached = self._cache.get(key)
         if cached is None:
-            suit = (own for own in self._machines if clash(own.requirements, requirements) is None)
+            suit = (own for own in self._machines if are_compatible(own.requirements, requirements))
             sold = (own for own in self._machines if own.has_offering(requirements))
             cached = self._cache[key] = frozenset(suit), frozenset(sold)
         return cached

@@ -11,7 +11,7 @@ from kschedx.api.quantity import milli
 from kschedx.api.selectors import NodeSelectorRequirement, show_requirement
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.autoscalers.karpenter import room
-from kschedx.autoscalers.karpenter.compatibility import clash
+from kschedx.autoscalers.karpenter.compatibility import are_compatible, clash
 from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.autoscalers.karpenter.planned import Template
 from kschedx.autoscalers.karpenter.refusals import (
@@ -119,7 +119,7 @@ def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodT
     if refusal.too_few_values:
         return f"there is too little choice for minValues of {join_names(refusal.too_few_values)}"
     wanted = refusal.requirements
-    suit = [own for own in template.machines if clash(own.requirements, wanted) is None]
+    suit = [own for own in template.machines if are_compatible(own.requirements, wanted)]
     if not suit:
         return _unmet(wanted.values(), template.machines)
     sold = [own for own in suit if own.has_offering(wanted)]

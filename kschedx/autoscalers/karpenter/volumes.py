@@ -9,7 +9,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.autoscalers.karpenter.compatibility import clash
+from kschedx.autoscalers.karpenter.compatibility import are_compatible
 from kschedx.autoscalers.karpenter.requirements import (
     Requirements,
     exactly,
@@ -192,7 +192,7 @@ def _intersect_alternatives(
     contradictory.
     """
     pairs = [(one, other) for one in found for other in places]
-    possible = [(one, other) for one, other in pairs if clash(one, other) is None]
+    possible = [(one, other) for one, other in pairs if are_compatible(one, other)]
     return [intersect_requirements(one, other.values()) for one, other in possible or pairs]
 
 
