@@ -22,6 +22,7 @@ SYNC_SECONDS: Final = 30
 _ZALANDO: Final = {
     "pod_label_wait_timeout": f"{PATIENCE_SECONDS}s",
     "pod_deletion_wait_timeout": f"{PATIENCE_SECONDS}s",  # it can miss the event of a deletion
+    "resource_check_timeout": f"{PATIENCE_SECONDS}s",  # for the pods of a new database
     "resync_period": f"{SYNC_SECONDS}s",
     "repair_period": f"{SYNC_SECONDS}s",
     "workers": "64",  # a resource that waits blocks its worker
