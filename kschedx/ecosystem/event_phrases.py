@@ -77,6 +77,7 @@ class Meaning(Enum):
     NO_RUNTIME = auto()
     SANDBOX_IMAGE = auto()
     MAX_SIZE = auto()
+    CLUSTER_LIMIT = auto()
     BACKOFF = auto()
     GROUP_NOT_READY = auto()
     WOULD_NOT_FIT = auto()
@@ -247,13 +248,15 @@ PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
     # Cluster Autoscaler and Karpenter
     Meaning.MAX_SIZE: (
         "max node group size reached",
+        "exceed limits for nodepool",
+        "limits have been exhausted for nodepool",
+    ),
+    Meaning.CLUSTER_LIMIT: (
         "max cluster {} limit reached",
         "max cluster {}, {} limit reached",
         "max cluster {}, {}, {} limit reached",
         'exceeded quota: "{}"',  # since 1.35
         "max total nodes in cluster reached",
-        "exceed limits for nodepool",
-        "limits have been exhausted for nodepool",
     ),
     Meaning.BACKOFF: ("in backoff after failed scale-up",),
     Meaning.GROUP_NOT_READY: ("not ready for scale-up",),

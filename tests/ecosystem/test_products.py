@@ -36,7 +36,7 @@ def report(request: pytest.FixtureRequest, tmp_path: Path) -> Any:
 
 EXPLAINED = {
     "eks-auto-mode": ("web", "has declined", "would add"),
-    "ca-135-limit": ("web", "at its limit", "quota of the cloud"),
+    "ca-135-limit": ("web", "Raise the cluster-wide limit", "quota of the cloud"),
     "acr-tag-missing": ("web", '"phrase": "not found"', "denies"),
     "image-named-quota": ("web", '"phrase": "not found"', "cannot be pulled"),
     "csi-secret": ("web", '"name": "rook-ceph/rook-csi-rbd-node"', "of namespace app"),

@@ -56,6 +56,8 @@ class ScaleUpEvent(Record):
     """The pod's requirements that no node group meets, such as "volume and node selector"."""
     taint: Hidden[str] = ""
     """Words such as "the taint gpu=true" or "a taint", if taints are the only reason to decline."""
+    is_cluster_limit: Hidden[bool] = False
+    """Whether the obstacle is a limit that no node group's size lifts."""
 
 
 class GroupAnswer(Record):
@@ -224,6 +226,7 @@ _OBSTACLES: Final = {
     Meaning.BACKOFF: Obstacle.FAULT,
     Meaning.GROUP_NOT_READY: Obstacle.NOT_READY,
     Meaning.MAX_SIZE: Obstacle.LIMIT,
+    Meaning.CLUSTER_LIMIT: Obstacle.LIMIT,
 }
 _MISMATCHES: Final = {
     Meaning.VOLUME_MISMATCH: "volume",
@@ -327,9 +330,14 @@ def _read(event: Reported, cluster: ClusterView) -> ScaleUpEvent:
     else:
         message += f" (event {event.reason})"
     only_taints = mismatch == _MISMATCHES[Meaning.TAINT_MISMATCH]
-    taint = _name_taints(event) if only_taints else ""
     return ScaleUpEvent(
-        event.reason, message, adds=False, obstacle=obstacle, mismatch=mismatch, taint=taint
+        event.reason,
+        message,
+        adds=False,
+        obstacle=obstacle,
+        mismatch=mismatch,
+        taint=_name_taints(event) if only_taints else "",
+        is_cluster_limit=bool(phrases) and phrases[0].meaning is Meaning.CLUSTER_LIMIT,
     )
 
 

@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
 from kschedx.api.record import Record, replace
@@ -189,8 +188,6 @@ _STEPS: Final = {
     Obstacle.NOT_READY: "Repair or remove the group's nodes that are not Ready, unless they are new.",
     Obstacle.FAULT: "Find out why {autoscaler} gets no working node, and repair that.",
 }
-_CLUSTER_LIMIT: Final = lazy_compile("max (cluster|total)")
-"""The words of an event about a limit of the whole cluster, which no node group's size lifts."""
 
 
 class AutoscalerHeldBack(LacksRoom):
@@ -264,7 +261,7 @@ class AutoscalerHeldBack(LacksRoom):
         elif self.autoscaler != KARPENTER and (name := _common_group(evidence)):
             group = f"{scale_up.groups} {name}, or of another one that suits the pod"
         limit = "limit" if self.autoscaler == KARPENTER else "maximum size"
-        if scale_up.event is not None and _CLUSTER_LIMIT.search(scale_up.event.message):
+        if scale_up.event is not None and scale_up.event.is_cluster_limit:
             limit, group = "cluster-wide limit", self.autoscaler
         action = action.format(limit=limit, group=group, autoscaler=self.autoscaler)
         is_fault = self.obstacle in (Obstacle.NOT_READY, Obstacle.FAULT)
