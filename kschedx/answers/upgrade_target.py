@@ -8,15 +8,21 @@ from kschedx.answers.targets import find_of_kind, matches_by_name
 from kschedx.answers.upgrade import UpgradeOptions, not_simulated, simulate_upgrade
 from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
 from kschedx.api.errors import KschedxError, UsageError
-from kschedx.api.pod import Pod
+from kschedx.api.json_patch import as_document
+from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import Record, replace
 from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
+from kschedx.cluster.operated.places import Place
+from kschedx.cluster.operated.pod_requests import raised_limits, refused_request
+from kschedx.cluster.operated.pod_sets import with_value
 from kschedx.cluster.ownership import labelled_owner, unread_owner, users_of_template, why_unread
 from kschedx.cluster.references import ObjectName
+from kschedx.ecosystem.compared_operators import COMPARED
 from kschedx.ecosystem.custom_resources import pod_making_kind
+from kschedx.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS, RESOURCES
 from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
 from kschedx.fixes.owners import Operated, operator_of_pod
 from kschedx.gate.delivery import ManifestChange
@@ -31,7 +37,7 @@ from kschedx.simulate.scenarios.rollout.change import (
     with_replicas,
     with_requests,
 )
-from kschedx.snapshot.custom_resources import CustomResource
+from kschedx.snapshot.custom_resources import TYPES, CustomResource
 from kschedx.snapshot.kinds import OPERATED, ROLLABLE_KINDS, ROLLED_OUT, find_kind, parse_kind
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -103,7 +109,9 @@ def _name(item: Rollable) -> str:
     return f"{item.kind_name.lower()}/{item.namespace}/{item.name}"
 
 
-def _apply_requested_change(item: Rollable, change: RequestedChange) -> Rollable:
+def _apply_requested_change(
+    item: Rollable, change: RequestedChange, snapshot: Snapshot
+) -> Rollable:
     """Return the workload with the requested images, requests and replicas.
 
     Raises KschedxError for a change that does not apply to the workload.
@@ -117,9 +125,34 @@ def _apply_requested_change(item: Rollable, change: RequestedChange) -> Rollable
         item = with_requests(item, container, requests)
     if change.replicas is not None:
         item = with_replicas(item, change.replicas)
-    for refused in item.validate_update(before, (), ()):
+    refusals = list(item.validate_update(before, (), ()))
+    if isinstance(item, NamedPods) and change.requests and (place := _place_of(item, snapshot)):
+        refusals += filter(None, [refused_request(place)])
+        item = item.with_each_template(_raise_limits) if place.additions.raises_limits else item
+    for refused in refusals:
         raise KschedxError("immutable-field", f"{ObjectName.of(item)}: {refusal_message(refused)}")
     return item
+
+
+def _place_of(item: NamedPods, snapshot: Snapshot) -> Place | None:
+    """Return the operator's resource with the amounts of the main container, if it has one set."""
+    key = item.group, item.resource_kind
+    main = next((own for own in item.template.spec.containers if own.name == item.container), None)
+    if key not in COMPARED or OWNER_KINDS[key].parts or main is None:
+        return None
+    stored = snapshot.custom_resource(*key, item.namespace, item.name)
+    path = OWNER_KINDS[key].read_paths[RESOURCES]
+    spec = with_value(stored.spec if stored else {}, path, as_document(main.resources))
+    return Place(TYPES[key](metadata=item.metadata, spec=spec))
+
+
+def _raise_limits(template: PodTemplate) -> PodTemplate:
+    containers = []
+    for container in template.spec.containers:
+        own = container.resources
+        limits = {**own.limits, **raised_limits(own.requests, own.limits)}
+        containers.append(replace(container, resources=replace(own, limits=limits)))
+    return replace(template, spec=replace(template.spec, containers=tuple(containers)))
 
 
 class _OperatedTarget(Record):
@@ -293,8 +326,26 @@ def _operated(
 
 def _changed(item: Rollable, change: RequestedChange, snapshot: Snapshot) -> Rollable:
     if change.has_edits:
-        return _apply_requested_change(item, change)
+        return _apply_requested_change(item, change, snapshot)
     return default_change(item, snapshot)
+
+
+def _simulate_operated(
+    found: _OperatedTarget,
+    change: RequestedChange,
+    snapshot: Snapshot,
+    setup: Setup,
+    options: UpgradeOptions,
+) -> RolloutReport | RolloutList:
+    if change.replicas is None:
+        item = _changed(found.item, change, snapshot)
+    else:
+        item = found.scaled_to(change.replicas, snapshot)
+        known = OWNER_KINDS.get((found.item.group, found.item.resource_kind))
+        if known and not known.scales_down and item.replicas < found.item.replicas:
+            return not_simulated(setup, [found.name], NO_SCALE_DOWN)
+        item = _apply_requested_change(item, replace(change, replicas=None), snapshot)
+    return replace(simulate_upgrade(snapshot, [item], setup, options), workload=found.name)
 
 
 def simulate_change(
@@ -314,14 +365,8 @@ def simulate_change(
     if name and (answer := _without_pods(snapshot, setup, name, namespace, change)):
         return answer
     if name and change.to is None and (found := _operated(snapshot, name, namespace, change)):
-        item: Rollable = found.item
-        if change.replicas is None:
-            item = _changed(item, change, snapshot)
-        else:
-            item = found.scaled_to(change.replicas, snapshot)
-            item = _apply_requested_change(item, replace(change, replicas=None))
-        return replace(simulate_upgrade(snapshot, [item], setup, options), workload=found.name)
-    edit = partial(_apply_requested_change, change=change) if change.has_edits else None
+        return _simulate_operated(found, change, snapshot, setup, options)
+    edit = partial(_changed, change=change, snapshot=snapshot) if change.has_edits else None
     is_operated = name and find_kind(name.partition("/")[0]) in OPERATED
     if name and is_operated and change.to and (found := _find_operated(snapshot, name, namespace)):
         return simulate_manifests(snapshot, setup, change.to, Selection(found.item, edit), options)

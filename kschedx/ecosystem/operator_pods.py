@@ -159,6 +159,11 @@ class PodRules(Record):
     """Whether a resource without tolerations gets one from the operator's configuration."""
     memory_floor: str = ""
     """The field with a size of PostgreSQL, below which the webhook refuses a memory request."""
+    checks_limits: bool = False
+    """Whether the webhook refuses a request above its limit."""
+    choices: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
+    """The only values that the API server or the webhook accepts, by field."""
+    needs_a_replica: bool = False
     zones: ZoneRule | None = None
     empty_resources_count: bool = False
     """Whether `resources: {}` means no requests, and not `default_resources`."""
@@ -351,6 +356,13 @@ POD_RULES: Final[Mapping[tuple[str, str], PodRules]] = {
         "postgres",
         first_number=1,
         memory_floor="postgresql.parameters.shared_buffers",
+        checks_limits=True,
+        choices={
+            "affinity.podAntiAffinityType": ("preferred", "required", ""),
+            "primaryUpdateMethod": ("restart", "switchover"),
+            "primaryUpdateStrategy": ("unsupervised", "supervised"),
+        },
+        needs_a_replica=True,
         labels={
             _NAME: "postgresql",
             _INSTANCE: "{name}",

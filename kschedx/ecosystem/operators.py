@@ -42,6 +42,7 @@ PLACEMENT: Final = (
 )
 
 MAY_NEED_DELETION: Final = "You may then have to delete the pod, so that it is recreated."
+NO_SCALE_DOWN: Final = "its operator refuses to scale down, and then applies no other change"
 _NEW_OBJECT: Final = "It takes effect only in a new run."
 
 
@@ -422,6 +423,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
             "affinity.podAntiAffinityType": Scalar.WORD,
             "affinity.topologyKey": Scalar.KEY,
             "enablePDB": Scalar.FLAG,
+            "imageCatalogRef.major": Scalar.VERSION,
             "imageName": Scalar.IMAGE,
             "nodeMaintenanceWindow.inProgress": Scalar.FLAG,
             "nodeMaintenanceWindow.reusePVC": Scalar.FLAG,

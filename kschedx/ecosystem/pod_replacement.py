@@ -88,6 +88,11 @@ class Replacement(Record, kw_only=True):
     """Whether a pod is not replaced if only its priority class changes."""
     init_containers_follow: bool = False
     """Whether the operator gives init containers the resources of the main container."""
+    stops_for_major_version: bool = False
+    """Whether another major version in the image's tag is no rolling update."""
+    refuses_downgrade: bool = False
+    validates_pods: bool = False
+    """Whether it changes nothing while the API server finds the new pods invalid."""
     in_place_annotation: str = ""
     """The annotation of the resource that lets resources change in place if the node has room."""
     tier_order: tuple[tuple[tuple[str, str], ...], ...] = ()
@@ -150,6 +155,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
         is_compared=True,
         ignores_priority=True,
         init_containers_follow=True,
+        stops_for_major_version=True,
     ),
     ("kafka.strimzi.io", "Kafka"): Replacement(
         operator="Strimzi",
@@ -175,6 +181,8 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
         stuck=StuckPod.ANY,
         is_compared=True,
         init_containers_follow=True,
+        refuses_downgrade=True,
+        validates_pods=True,
         tier_order=tuple(_eck_roles("data", f"data_{own}") for own in _COLDEST_FIRST),
         quorum=3,
         bad_health=(

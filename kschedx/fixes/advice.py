@@ -11,6 +11,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import as_sentence, best_names, few_names
 from kschedx.cluster.names import top_workload_name
+from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.operators import MAY_NEED_DELETION
@@ -18,7 +19,15 @@ from kschedx.fixes.commands import IF_FOUND, delete_command
 from kschedx.fixes.diffs import Diff, diff_of
 from kschedx.fixes.edits.corrections import UndoRollout
 from kschedx.fixes.edits.deletions import RecreatePods
-from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, KUBELET, POD_SPEC_PATHS, Edit, Step, Wording
+from kschedx.fixes.edits.edit import (
+    CLAIM_TEMPLATES,
+    KUBELET,
+    POD_SPEC_PATHS,
+    Edit,
+    PodEdit,
+    Step,
+    Wording,
+)
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import AddNode, NodeEdit
 from kschedx.fixes.edits.placement import ChangeHostPort
@@ -113,10 +122,19 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
         *eviction_sentences(fix.edits, fix.evicts, words),
         *(fix.advice.notes if fix.advice else ()),
         *fix.prices,
+        *_recreation(fix, words),
         *(note for edit in fix.edits for note in edit.caveats(words)),
         *lasting,
     )
     return replace(fix, told=tuple(dict.fromkeys(sentences)), diffs=diffs)
+
+
+def _recreation(fix: Fix, words: Wording) -> Iterator[str]:
+    """Yield a sentence if the patch of a template also changes how its pods are updated."""
+    item = template_owner(words.pod, words.cluster.snapshot)
+    changes_template = any(isinstance(edit, PodEdit) for edit in fix.edits)
+    if changes_template and item is not None and item.allowing_recreation() != item:
+        yield "It also changes InPlaceOnly to InPlaceIfPossible, so that pods can be recreated."
 
 
 def _with_group_price(fix: Fix, words: Wording) -> Fix:

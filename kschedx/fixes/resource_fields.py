@@ -35,10 +35,12 @@ class ResourceFields(Record):
     @classmethod
     def of(cls, operated: Operated, pod: Pod, snapshot: Snapshot) -> ResourceFields:
         read = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
-        resource = read or _outline(operated, pod)
         whole = whole_resource(operated, pod).name
-        pods = None if resource is None else _set_of(pod, resource, whole)
-        return cls(operated, pod, pods, read is not None)
+        if read and (pods := _set_of(pod, read, whole)):
+            return cls(operated, pod, pods, is_read=True)
+        # The stored resource may lack a set that a manifest adds.
+        outline = _outline(operated, pod)
+        return cls(operated, pod, outline and _set_of(pod, outline, whole), is_read=False)
 
     @property
     def pod_spec(self) -> str:

@@ -15,7 +15,6 @@ from typing import Any, Final
 from kschedx.api.kueue import QUEUE_LABEL
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record, field, replace
 from kschedx.api.validation import InvalidField
 from kschedx.api.words import join_names
@@ -23,12 +22,12 @@ from kschedx.api.workloads.named_pods import NamedPod, NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.operated.additions import overriding_fields, unknown_additions
 from kschedx.cluster.operated.places import Place, ResourceField
-from kschedx.cluster.operated.pod_requests import invalid_fields, memory_refusal
+from kschedx.cluster.operated.pod_requests import invalid_fields, refused_request
 from kschedx.cluster.operated.pod_sets import PodSet
 from kschedx.cluster.operated.run_pods import STAGES, Stage, overcommitted_machine
 from kschedx.cluster.ownership import Owner, controllers
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.operators import REPLICAS, RESOURCES, SPREAD, Scalar
+from kschedx.ecosystem.operators import NO_SCALE_DOWN, REPLICAS, SPREAD, Scalar
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated, operators_of_pod
 from kschedx.gate.findings import Change, Checked, Suspect
@@ -241,7 +240,8 @@ class _Planner:
         pause = next(filter(None, (item.pause for item in new.values())), "")
         resumes = not pause and any(item.pause for item in old.values())
         unchanged = all(order(item)[0] for item in written) and not resumes
-        if refused := next(filter(None, (_refusal(own) for own in sets if not unchanged)), None):
+        refusals = (refused_request(own.place) for own in sets if not unchanged)
+        if refused := next(filter(None, refusals), None):
             return replace(change, refused=refused, without_target=CHANGED if old else NEW)
         paused = pause and f"{pause}, so the change is not rolled out"
         if reason := paused or _why_unknown(written, sets, was, has_pods=bool(pods)):
@@ -488,15 +488,6 @@ def _shrinks(pods: PodSet, was: _Sets) -> bool:
     return pods.replicas < was.get(pods.prefix, pods).replicas
 
 
-def _refusal(pods: PodSet) -> InvalidField | None:
-    place = pods.place
-    is_read = not any((*place.resource.unreadable_paths(), *invalid_fields(place)))
-    if is_read and (why := memory_refusal(place)):
-        path = f"{place.resource.known.path_of(RESOURCES)}.requests.{MEMORY}"
-        return InvalidField(path, f"is too low: {why}", "Raise the request, or lower that value.")
-    return None
-
-
 def _why_unknown(
     written: Sequence[CustomResource], sets: Sequence[PodSet], was: _Sets, *, has_pods: bool
 ) -> str:
@@ -527,7 +518,7 @@ def _why_unknown(
 def _why_shrinking_is_unknown(pods: PodSet, was: _Sets) -> str:
     old = was.get(pods.prefix, pods)
     if pods.replicas and _shrinks(pods, was) and not pods.place.resource.known.scales_down:
-        return "its operator refuses to scale down, and then applies no other change"
+        return NO_SCALE_DOWN
     loses_shards = pods.place.rules.may_keep_shards and pods.shards < old.shards
     grows = pods.replicas // pods.shards > old.replicas // old.shards
     if loses_shards and (grows or pods.spec != old.spec):

@@ -176,8 +176,8 @@ def _with_release(container: Plain, old: PodSet | None, new: PodSet) -> Plain:
     name, _, tag = last.partition(":")
     if new.image:
         image = image if old is not None and old.image == new.image else new.image
-    elif new.version and (
-        old.version != new.version if old else tag and new.version.lstrip("v") not in tag
-    ):
-        image = f"{path}{slash}{name}:{new.version}"
+    elif new.version:
+        lacks_version = tag and new.version.lstrip("v") not in tag
+        if old.version != new.version if old and old.version else lacks_version:
+            image = f"{path}{slash}{name}:{new.version}"
     return with_value(container, "image", image)

@@ -95,6 +95,13 @@ def test_patch_of_a_strategy_tests_the_api_version_of_the_clone_set(tmp_path: Pa
     assert patch[0] == {"op": "test", "path": "/apiVersion", "value": "apps.kruise.io/v1alpha1"}
 
 
+@pytest.mark.parametrize("policy", ["InPlaceOnly", "InPlaceIfPossible"])
+def test_fix_says_that_its_patch_changes_the_update_policy(tmp_path: Path, policy: str) -> None:
+    text = said(tmp_path, clone_set("5", "", type=policy), "why", "cloneset/web")
+
+    assert ("also changes InPlaceOnly" in " ".join(text.split())) == (policy == "InPlaceOnly")
+
+
 @pytest.mark.parametrize(
     "items",
     [

@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from kschedx.api.quantity import nano
 from kschedx.cluster.operated.places import Place
+from kschedx.cluster.operated.pod_requests import raised_limits
 from kschedx.cluster.placement import HOSTNAME, ZONE
 from kschedx.ecosystem.compared_operators import NO_DEFAULT_SPREAD, Additions, Helper
 from kschedx.ecosystem.operators import (
@@ -64,10 +64,7 @@ def with_additions(spec: Plain, place: Place, labels: Mapping[str, str]) -> Plai
 def _with_defaults(container: Plain, row: Additions) -> Plain:
     own = patched({"requests": dict(row.requests), "limits": {}}, container.get(RESOURCES, {}))
     if row.raises_limits:
-        own["limits"] = {
-            name: max(limit, own["requests"].get(name, limit), key=nano)
-            for name, limit in own["limits"].items()
-        }
+        own["limits"] = own["limits"] | raised_limits(own["requests"], own["limits"])
     return {**container, RESOURCES: own}
 
 

@@ -11,6 +11,7 @@ from typing import Any, Final
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import CPU, MEMORY, amount, is_quantity, nano
+from kschedx.api.validation import InvalidField
 from kschedx.cluster.operated.places import Place, ResourceField
 from kschedx.ecosystem.operators import (
     DEVICE_CLASS_RESOURCES,
@@ -59,6 +60,33 @@ def invalid_fields(place: Place) -> Iterator[ResourceField]:
             valid = is_quantity(text) and nano(text) >= 0
         if text and not valid:
             yield from place.fields(path)
+    for path, allowed in rules.choices.items():
+        if place.value(path, allowed[0]) not in allowed:
+            yield from place.fields(path)
+    if rules.needs_a_replica and place.setting(REPLICAS) == 0:
+        yield from place.fields(place.path_of(REPLICAS))
+
+
+def raised_limits(requests: Mapping[str, Any], limits: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the limits that are below their requests, each raised to its request."""
+    return {
+        name: requests[name] for name in limits if nano(requests.get(name, 0)) > nano(limits[name])
+    }
+
+
+def refused_request(place: Place) -> InvalidField | None:
+    """Return the request that the operator's webhook refuses; None if it is known to refuse none."""
+    if any((*place.resource.unreadable_paths(), *invalid_fields(place))):
+        return None
+    path = f"{place.resource.known.path_of(RESOURCES)}.requests"
+    requests, limits = (place.setting(RESOURCES, {}).get(side, {}) for side in _SIDES)
+    for name in raised_limits(requests, limits) if place.rules.checks_limits else ():
+        why = f"is above its limit of {limits[name]}, which its operator refuses"
+        return InvalidField(f"{path}.{name}", why, "Raise the limit too, or lower the request.")
+    if why := memory_refusal(place):
+        remedy = "Raise the request, or lower that value."
+        return InvalidField(f"{path}.{MEMORY}", f"is too low: {why}", remedy)
+    return None
 
 
 def memory_refusal(place: Place, cuts: Mapping[str, int] | None = None) -> str:

@@ -146,6 +146,16 @@ class PodSet(Record):
         if setting in (NODE_AFFINITY, SPREAD):
             yield from (own for own, _ in zone_requirement(self.top, self.place.rules))
 
+    def is_sidecar(self, group: str, name: str) -> bool:
+        """Whether a container is known not to get the resources of the main container."""
+        place = self.place
+        if name in (place.rules.container, *place.resource.known.job_notes):
+            return False
+        if place.is_compared and place.rules.container and group == CONTAINERS:
+            return True
+        stated = (own.get("name") for own in place.setting(CONTAINERS, ()))
+        return name in (*stated, *(own.name for own in place.additions.helpers))
+
     def translate(self, path: FieldPath) -> Iterator[ResourceField]:
         """Yield the resource's fields that may stand for a field of the pod spec."""
         embedded = [*self.fields(POD_SPEC, path)]
@@ -160,8 +170,10 @@ class PodSet(Record):
             for name, place in self.containers:
                 if name in named or not named:
                     yield from place.fields(place.path_of(RESOURCES), rest)
-            stated = [own.get("name") for own in self.place.setting(CONTAINERS, ())]
-            if not any(name in stated and name != self.place.rules.container for name in named):
+            for helper in self.place.additions.helpers:
+                if helper.name in named:
+                    yield from self.place.fields(helper.replaced_by, rest)
+            if not any(self.is_sidecar(str(path[0]), name) for name in named):
                 yield from self.fields(RESOURCES, rest)
         for setting in PLACEMENT:
             steps = tuple(setting.split("."))

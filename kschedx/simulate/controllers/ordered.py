@@ -18,6 +18,7 @@ from kschedx.api.quantity import CPU, MEMORY, milli
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, as_sentence, format_count, join_names
 from kschedx.api.workloads.named_pods import NamedPod, NamedPods
+from kschedx.cluster.operated.pod_requests import raised_limits
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.pod_replacement import UNLISTED, Guard, Replacement, Role, StuckPod
 from kschedx.simulate.controllers.controller import Controller
@@ -28,7 +29,7 @@ from kschedx.simulate.named_pods import MAX_SET_SIZE, basis_of, replacement_for
 from kschedx.simulate.world import World
 
 T = TypeVar("T")
-_VERSION_TAG: Final = lazy_compile(r":v?([0-9]{1,9}(?:\.[0-9]{1,9}){1,2})[^/]*$")
+_VERSION_TAG: Final = lazy_compile(r":v?([0-9]{1,9}(?:\.[0-9]{1,9}){0,2})[^/]*$")
 
 
 class Slot(Record):
@@ -134,7 +135,7 @@ def _image_of(spec: PodSpec, main: str) -> str:
 
 def _version_of(image: str, default: str = "") -> tuple[int, ...]:
     """Return the version in an image's tag. `default` applies if it has none, as after redaction."""
-    found = _VERSION_TAG.search(image) or _VERSION_TAG.search(f":{default}")
+    found = _VERSION_TAG.search(image.partition("@")[0]) or _VERSION_TAG.search(f":{default}")
     return tuple(map(int, found[1].split("."))) if found else ()
 
 
@@ -191,6 +192,8 @@ class OrderedController(Controller[NamedPods]):
         """The row with the resource's settings, as it applies to the latest version."""
         self._order: list[tuple[str, Role]] = []
         self._resized = 0
+        self._unknown = ""
+        """The reason why the latest version is not simulated; empty if it is."""
         self._health = self.resource.health if self.resource else ""
         self._kept: set[str] = set()
         """The names of the pods that are not deleted while they are Ready and the health is bad."""
@@ -223,9 +226,30 @@ class OrderedController(Controller[NamedPods]):
             row = replace(row, roles=(Role("pod"),), tiers=(), max_unavailable=len(item.pods))
             row = replace(row, bad_health=())
         self._kept = self._kept_by_health(row, images)
+        self._unknown = "" if self._pause else self._why_no_rolling_update(images)
         labels = {pod.name: pod.labels for pod in item.pods}
         self._rules, self._order = row, replacement_order(labels, row, self.world.choose)
         self._versions.append(item)
+
+    def _why_no_rolling_update(self, images: Mapping[str, tuple[str, str]]) -> str:
+        """Return why the operator would not roll out the present version; empty if it would."""
+        row, item = self.row, self.item
+        changes = list(images.values())
+        for last in self._versions[-1:]:  # a rollback starts from the version before it
+            main = item.main_container
+            changes = [(_image_of(last.template.spec, main), _image_of(item.template.spec, main))]
+        versions = [(_version_of(old), _version_of(new)) for old, new in changes]
+        for old, new in filter(all, versions):
+            if row.stops_for_major_version and new[0] > old[0]:
+                return f"{row.operator} stops all instances at once for a new major version"
+            if row.stops_for_major_version and new[0] < old[0]:
+                return f"{row.operator} refuses a lower major version"
+            if row.refuses_downgrade and new < old[: len(new)]:
+                return f"{row.operator} refuses a lower version"
+        resources = (own.resources for each in item.templates for own in each.spec.containers)
+        if row.validates_pods and any(raised_limits(r.requests, r.limits) for r in resources):
+            return f"{row.operator} replaces no pod while a request is above its limit"
+        return ""
 
     def _images(self) -> dict[str, tuple[str, str]]:
         """Return the main image that each pod has in the snapshot, and the one that it is to get."""
@@ -268,9 +292,11 @@ class OrderedController(Controller[NamedPods]):
             world.store.adopt(item, stateful_sets=True)
             world.watched.update(world.store.replica_sets_of(self.owner))
             self._plan()
-            if not self._pause:
+            if self._unknown:
+                world.not_checked[str(self.owner)] = self._unknown
+            elif not self._pause:
                 self._delete_surplus()
-        if self._pause:
+        if self._pause or self._unknown:
             return
         self._write_stateful_sets()
         if item.deletes_pods:

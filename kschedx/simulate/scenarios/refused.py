@@ -220,6 +220,8 @@ class RefusalProblem(FixProblem[_Trial]):
             if edits[0].changes_strategy:
                 return None
             run = self.rollout.simulate(edits).run
+            if fix is not None and not run.outcome.stops:  # fewer edits do as well
+                return self._outcome(fix.edits)
             is_open = run.outcome is RolloutOutcome.NOT_CHECKED
             verdict = "The rest is not checked" if is_open else "That is not enough"
             then = f"{verdict}: {run.reason}."
