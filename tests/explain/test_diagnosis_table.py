@@ -22,8 +22,8 @@ PAGE = Path(__file__).parents[2] / "docs" / "causes.md"
 INTRODUCTION = """\
 # Causes
 
-Each answer of `why` has one diagnosis. Its code is `diagnosis.code` in `-o json`, and never changes. If several diagnoses of a group apply,
-kschedx tells the first. `make generated` writes this page from the code.
+Each answer of `why` has one diagnosis. Its code is `explanations[].diagnosis.code` in `-o json`, and never changes.
+If several diagnoses apply, kschedx tells the most specific one. `make generated` writes this page from the code.
 """
 GROUPS = {
     "capacity": "Too little capacity",
