@@ -489,7 +489,7 @@ def test_a_request_that_no_node_can_meet_gets_the_advice_to_lower_it(run):
 def test_a_new_image_restarts_the_pods(found):
     cluster = [*NODES, *RUNNING["CloudNativePG"][1], pod("waiting", "3")]
 
-    assert found(cluster, [postgres("3", imageName="pg:18")]) == [
+    assert found(cluster, [postgres("3", imageName="pg:1.1")]) == [
         ("rollout-deadlock", "spec.imageName")
     ]
 
