@@ -91,6 +91,8 @@ class Replacement(Record, kw_only=True):
     stops_for_major_version: bool = False
     """Whether another major version in the image's tag is no rolling update."""
     refuses_downgrade: bool = False
+    upgrades_from: tuple[tuple[int, int], ...] = ()
+    """The lowest versions from which the next major version can be reached, as (major, minor)."""
     validates_pods: bool = False
     """Whether it changes nothing while the API server finds the new pods invalid."""
     in_place_annotation: str = ""
@@ -182,6 +184,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
         is_compared=True,
         init_containers_follow=True,
         refuses_downgrade=True,
+        upgrades_from=((7, 17), (8, 18)),
         validates_pods=True,
         tier_order=tuple(_eck_roles("data", f"data_{own}") for own in _COLDEST_FIRST),
         quorum=3,

@@ -53,6 +53,7 @@ def advise(  # noqa: PLR0913 - each is an option
     namespace: str | None = None,
     new: bool = False,
     several_sets: bool = False,
+    planned: bool = False,
     unit: Callable[[str], Unit] | None = None,
 ) -> Fixes:
     """Add explanatory sentences and YAML diffs to each fix that does not have them yet.
@@ -64,7 +65,14 @@ def advise(  # noqa: PLR0913 - each is an option
     namespace = pod.namespace if namespace is None else namespace
     workload = _workload(pod, cluster.snapshot, namespace)
     words = Wording(
-        pod, cluster, namespace, workload, new=new, several_sets=several_sets, unit=unit
+        pod,
+        cluster,
+        namespace,
+        workload,
+        new=new,
+        several_sets=several_sets,
+        planned=planned,
+        unit=unit,
     )
     items: list[Fix] = []
     for fix in fixes.items:

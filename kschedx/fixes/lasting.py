@@ -203,10 +203,10 @@ def _in_operator(
         return Lasting(replace(step, owner=str(operated), command=""), (advice,))
     resource = snapshot.custom_resource(operated.group, operated.kind, pod.namespace, operated.name)
     source = deliverer(resource, snapshot) if resource is not None else None
-    # A patch changes only one set of pods, and has no effect while an old Job stays.
+    # A patch changes one set of pods as it is stored, and has no effect while an old Job stays.
     patch, job = None, RecreateJob.of(pod, snapshot)
     job_stays = job and not job.step(pod, words.cluster).command
-    is_partial = job_stays or (words.several_sets and known.parts)
+    is_partial = job_stays or words.planned or (words.several_sets and known.parts)
     if own and edits and resource and not (resource.metadata.controller or is_partial):
         patch = resource_patch(resource, part_of(operated, pod), pod, edits)
     command = patch.command if patch and not source else ""

@@ -17,7 +17,7 @@ from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import Record, field, replace
 from kschedx.api.validation import InvalidField
-from kschedx.api.words import join_names
+from kschedx.api.words import few_names, join_names
 from kschedx.api.workloads.named_pods import NamedPod, NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.operated.additions import overriding_fields, unknown_additions
@@ -31,7 +31,12 @@ from kschedx.ecosystem.operators import NO_SCALE_DOWN, REPLICAS, SPREAD, Scalar
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated, operators_of_pod
 from kschedx.gate.findings import Change, Checked, Suspect
-from kschedx.gate.pod_set_change import changed_fields, changed_template, fields_left_out
+from kschedx.gate.pod_set_change import (
+    changed_fields,
+    changed_template,
+    fields_left_out,
+    with_image_like,
+)
 from kschedx.gate.pod_sets import (
     pod_sets_of,
     resources_in,
@@ -76,6 +81,8 @@ class ResourceChange(Record):
     """The pods and workloads that the operator removes before it creates any pod."""
     other_pods: tuple[str, ...] = ()
     """The keys of its pods that stay and are no part of `target`, such as those of its Jobs."""
+    removed: tuple[str, ...] = ()
+    """The names of the pods of whole sets that go. They stay in the simulation."""
     adds_pods: bool = False
     """Whether pods are added without their volume claims."""
     unchecked: str = ""
@@ -160,6 +167,8 @@ def limits(changes: Sequence[ResourceChange], failing: Collection[ObjectName]) -
     """Yield notes on how rollouts are known, and on what the verdicts that pass do not cover."""
     if read := [str(own.shown) for own in changes if own.is_rolled_by_source]:
         yield f"the rollout of {join_names(read)} is known only from the operator's source"
+    for own in (own for own in changes if own.removed):
+        yield f"the removal of {few_names(own.removed)} from {own.shown} is not simulated"
     changes = [own for own in changes if own.shown not in failing]
     for own in (own for own in changes if own.suspension):
         yield f"{own.shown} has {own.suspension}, and the pods that this stops are not checked"
@@ -343,6 +352,13 @@ class _Planner:
     ) -> ResourceChange:
         """Apply the change to the running pods, and add or remove pods as the replicas ask."""
         item, blamed = before, dict[str, PodSet]()
+        kept = {own.prefix for own in sets if own.replicas}
+        removed = [own for own in was.values() if own.replicas and own.prefix not in kept]
+        if removed and not kept:
+            return replace(change, unchecked="the removal of all its pods is not simulated")
+        staying = {pod.name for own in sets if own.replicas for pod in _members(before, own)}
+        gone = {pod.name for own in removed for pod in _members(before, own)} - staying
+        change = replace(change, removed=tuple(sorted(gone)))
         for own in sets:
             old, members = was.get(own.prefix), _members(item, own)
             changed = {
@@ -363,6 +379,8 @@ class _Planner:
             return change
         was_there = {pod.name: pod for pod in before.pods}
         differs = any(was_there.get(pod.name, pod) != pod for pod in item.pods)
+        versions = {own.version for own in (*was.values(), *sets)} - {""}
+        differs |= bool(blamed) and len(versions) > 1  # a new set may be the first to get it
         kind: Change = CHANGED if differs else SCALED if blamed else SAME
         item = item.selecting(blamed) if blamed else item
         return self._with_target(replace(change, sets=blamed), item, before, kind)
@@ -389,6 +407,9 @@ class _Planner:
         self._taken.update(f"{item.namespace}/{pod.name}" for pod in members)
         like = members[-1].template if members else None
         change, added = self._add(change, own, own.replicas - len(members), like)
+        if like is None and item.pods:
+            running = item.pods[0].template
+            added = [replace(p, template=with_image_like(p.template, running, own)) for p in added]
         return change, replace(
             item, pods=(*(p for p in item.pods if p.name not in surplus), *added)
         )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from typing import Any, Final
 
@@ -174,10 +175,20 @@ def _with_release(container: Plain, old: PodSet | None, new: PodSet) -> Plain:
     image = container.get("image", "")
     path, slash, last = image.partition("@")[0].rpartition("/")
     name, _, tag = last.partition(":")
-    if new.image:
-        image = image if old is not None and old.image == new.image else new.image
+    if new.image and (old is None or old.image != new.image):
+        image = new.image
     elif new.version:
-        lacks_version = tag and new.version.lstrip("v") not in tag
+        version = re.escape(new.version.lstrip("v"))
+        lacks_version = tag and not re.search(rf"(?<![0-9.]){version}(?![0-9])", tag)
         if old.version != new.version if old and old.version else lacks_version:
             image = f"{path}{slash}{name}:{new.version}"
     return with_value(container, "image", image)
+
+
+def with_image_like(own: PodTemplate, running: PodTemplate, pods: PodSet) -> PodTemplate:
+    """Give the template of a new set the main image of a running pod, in the resource's version."""
+    spec, rules = as_document(own.spec), pods.place.rules
+    containers, others = spec["containers"], as_document(running.spec)["containers"]
+    index, image = main_index(containers, rules), others[main_index(others, rules)].get("image", "")
+    containers[index] = _with_release({"image": image} | containers[index], None, pods)
+    return replace(own, spec=convert(spec, PodSpec))

@@ -54,7 +54,9 @@ def changed(item, **spec):
         ("pg:18-3.6-trixie", "not checked: CloudNativePG stops all instances at once"),
         ("pg:16.9", "not checked: CloudNativePG refuses a lower major version"),
         ("pg:17.1", "would complete"),
-        ("registry.example:5000/pg@sha256:18ab", "would complete"),
+        ("registry.example:5000/pg:17.4@sha256:18ab", "would complete"),
+        ("registry.example:5000/pg@sha256:17ab", "not checked: CloudNativePG needs the version"),
+        ("pg:latest", "not checked: CloudNativePG needs the version"),
     ],
 )
 def test_only_the_same_major_version_of_postgres_rolls(run, image, answer):
@@ -68,21 +70,56 @@ def test_only_the_same_major_version_of_postgres_rolls(run, image, answer):
     assert answer.replace("would complete", "No problems") in checked
 
 
-@pytest.mark.parametrize("stored", [{}, {"imageCatalogRef": {"major": 17}}])
+@pytest.mark.parametrize(
+    "stored", [{}, {"imageCatalogRef": {"major": 17}}, {"imageName": "pg:17.18"}]
+)
 @pytest.mark.parametrize(("major", "answer"), [(17, "No problems"), (18, "stops all instances")])
 def test_major_version_of_a_catalog_is_read(run, stored, major, answer):
-    items = postgres(**stored)
+    items = postgres("pg:17.18", **stored)
     catalog = {"kind": "ImageCatalog", "name": "pg", "major": major}
 
     assert answer in run(items, "check", manifest=changed(items[-1], imageCatalogRef=catalog))[1]
 
 
-def test_eck_refuses_a_lower_version(run):
+@pytest.mark.parametrize("node_set", ["data", "renamed"])
+@pytest.mark.parametrize(
+    ("version", "answer"),
+    [
+        ("8.14.3", "not checked: ECK refuses a lower version"),
+        ("9.1.0", "not checked: ECK refuses this version before an upgrade to 8.18"),
+        ("8.18.0", "No problems"),
+    ],
+)
+def test_eck_takes_only_some_versions(run, node_set, version, answer):
     items = elasticsearch()
+    sets = [{"name": node_set, "count": 2, "resources": ONE_CPU}]
 
-    _, text = run(items, "check", manifest=changed(items[-1], version="8.14.3"))
+    _, text = run(items, "check", manifest=changed(items[-1], version=version, nodeSets=sets))
 
-    assert "not checked: ECK refuses a lower version" in text
+    assert answer in text
+    assert ("removal of es-es-data-0 and es-es-data-1" in text) == (node_set == "renamed")
+
+
+def test_scaling_to_zero_is_not_called_nothing_to_roll_out(run):
+    item = resource("rabbitmq.com/v1beta1", "RabbitmqCluster", "mq", replicas=2)
+    items = [*operators.rabbitmq("mq", "1", "a", "b"), item]
+
+    _, text = run(items, "simulate-upgrade", "--to", manifest=changed(item, replicas=0))
+
+    assert "not checked: the removal of all its pods is not simulated" in text
+
+
+def test_correction_of_a_planned_change_patches_no_stored_resource(run):
+    """Relative to the stored resource, that patch would put the request above its limit."""
+    items = postgres()
+    large = {"requests": {"cpu": "6"}, "limits": {"cpu": "6"}}
+    command = ("simulate-upgrade", "--fix", "1", "--to")
+
+    _, text = run(items, *command, manifest=changed(items[-1], resources=large))
+
+    assert "Lower the cpu request" in text
+    assert "spec.resources." in text
+    assert "kubectl" not in text
 
 
 def test_no_rollback_is_promised_after_a_new_version_of_elasticsearch(run):

@@ -47,3 +47,15 @@ def test_check_names_the_template_of_a_new_workload(objects, tmp_path):
 
     assert f"cpu request of {objects[0]['kind']}" in text
     assert "owns the pod" not in text
+
+
+def test_fix_for_a_larger_leader_changes_the_leaders_template(tmp_path):
+    objects = leader_worker_set("1", ("a", "b"), leader_cpu="1")
+    new = leader_worker_set("1", ("a", "b"), leader_cpu="3")[0]
+    new["spec"]["leaderWorkerTemplate"]["leaderTemplate"]["spec"]["containers"][0]["name"] = "lead"
+    cluster = "-f", write(tmp_path / "cluster.json", [*NODES, *objects]), "--complete"
+
+    text = flat(ask("simulate-upgrade", "--to", write(tmp_path / "new.json", [new]), *cluster).out)
+
+    assert "leaderTemplate.spec.containers[lead].resources.requests" in text
+    assert "something else adds it" not in text

@@ -81,7 +81,7 @@ def refused_request(place: Place) -> InvalidField | None:
     path = f"{place.resource.known.path_of(RESOURCES)}.requests"
     requests, limits = (place.setting(RESOURCES, {}).get(side, {}) for side in _SIDES)
     for name in raised_limits(requests, limits) if place.rules.checks_limits else ():
-        why = f"is above its limit of {limits[name]}, which its operator refuses"
+        why = f"is above its limit of {limits[name]}"
         return InvalidField(f"{path}.{name}", why, "Raise the limit too, or lower the request.")
     if why := memory_refusal(place):
         remedy = "Raise the request, or lower that value."

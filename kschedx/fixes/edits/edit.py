@@ -39,6 +39,8 @@ class Wording(Record):
     """Whether the pod is yet to be made from a new template, so that nothing needs a restart."""
     several_sets: bool = False
     """Whether the fix also changes other sets of an operator's pods than that of `pod`."""
+    planned: bool = False
+    """Whether the fix corrects a change that the operator's resource does not have yet."""
     unit: Callable[[str], Unit] | None = None
     """The function that gives the unit in which the rest of the answer has a resource."""
 

@@ -139,6 +139,23 @@ def _version_of(image: str, default: str = "") -> tuple[int, ...]:
     return tuple(map(int, found[1].split("."))) if found else ()
 
 
+def _version_obstacle(row: Replacement, old: tuple[int, ...], new: tuple[int, ...]) -> str:
+    """Return what the operator does instead of a rolling update to a version; usually empty."""
+    if not old:
+        return ""
+    if row.stops_for_major_version and not new:
+        return "needs the version in the image's tag"
+    if row.stops_for_major_version and new[0] != old[0]:
+        stops = "stops all instances at once for a new major version"
+        return stops if new > old else "refuses a lower major version"
+    if row.refuses_downgrade and () < new < old[: len(new)]:
+        return "refuses a lower version"
+    for major, minor in row.upgrades_from:
+        if old < (major, minor) and new[:1] > (major,):
+            return f"refuses this version before an upgrade to {major}.{minor} or later"
+    return ""
+
+
 def _with_resources_of(spec: PodSpec, other: PodSpec) -> PodSpec:
     resources = {container.name: container.resources for container in other.containers}
     containers = (replace(c, resources=resources.get(c.name, c.resources)) for c in spec.containers)
@@ -238,14 +255,9 @@ class OrderedController(Controller[NamedPods]):
         for last in self._versions[-1:]:  # a rollback starts from the version before it
             main = item.main_container
             changes = [(_image_of(last.template.spec, main), _image_of(item.template.spec, main))]
-        versions = [(_version_of(old), _version_of(new)) for old, new in changes]
-        for old, new in filter(all, versions):
-            if row.stops_for_major_version and new[0] > old[0]:
-                return f"{row.operator} stops all instances at once for a new major version"
-            if row.stops_for_major_version and new[0] < old[0]:
-                return f"{row.operator} refuses a lower major version"
-            if row.refuses_downgrade and new < old[: len(new)]:
-                return f"{row.operator} refuses a lower version"
+        for old, new in changes:
+            if what := _version_obstacle(row, _version_of(old), _version_of(new)):
+                return f"{row.operator} {what}"
         resources = (own.resources for each in item.templates for own in each.spec.containers)
         if row.validates_pods and any(raised_limits(r.requests, r.limits) for r in resources):
             return f"{row.operator} replaces no pod while a request is above its limit"
@@ -254,9 +266,10 @@ class OrderedController(Controller[NamedPods]):
     def _images(self) -> dict[str, tuple[str, str]]:
         """Return the main image that each pod has in the snapshot, and the one that it is to get."""
         item, images = self.item, {}
+        any_first = next(iter(self._first.values()), None)
         for pod in item.pods:
             live = self.world.initial.store.pods.get(f"{item.namespace}/{pod.name}")
-            old = live.pod if live else self._first.get(pod.name, pod.template)
+            old = live.pod if live else self._first.get(pod.name, any_first or pod.template)
             main = item.main_container
             images[pod.name] = _image_of(old.spec, main), _image_of(pod.template.spec, main)
         return images

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from kschedx.api.record import replace
 from kschedx.api.words import agree
-from kschedx.api.workloads.workload import Rollable, Workload, as_rollable
+from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT
 from kschedx.cluster.ownership import Owner, pods_of
@@ -38,7 +38,6 @@ from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.controllers.templates import pod_from_template
-from kschedx.simulate.scenarios.rollout.change import RESTARTED, differences
 from kschedx.simulate.scenarios.rollout.fixes import (
     MAX_LOOKS_FOR_SEARCH,
     RolloutFixes,
@@ -258,8 +257,7 @@ def refused_rollout_fixes(stuck: StuckRollout) -> RolloutFixes | None:
     fixes = problem.fixes()
     if stuck.worst.not_ready and not any(fix.complete for fix in fixes.items):
         return None
-    stored = as_rollable(stuck.worst.world.initial.store.workloads.get(stuck.worst.owner))
-    if stored is None or differences(stored, stuck.worst.item) not in ((), (RESTARTED,)):
+    if stuck.changes_workload:
         fixes = replace(fixes, items=tuple(map(_without_template_commands, fixes.items)))
     return problem.rollout.with_runs(fixes)
 

@@ -19,7 +19,7 @@ from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.ownership import owner_of, template_of, template_owner
+from kschedx.cluster.ownership import owner_of, template_owner
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
@@ -27,7 +27,7 @@ from kschedx.engine.scheduler import Budget
 from kschedx.fixes.advice import advise
 from kschedx.fixes.candidates import MAX_USER_PRIORITY
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods
-from kschedx.fixes.edits.edit import Edits, PodEdit
+from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.nodes import AddNode
 from kschedx.fixes.edits.placement import CountOwnRevision, HonorTaints, KeepOnOneNode, is_hard
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
@@ -46,7 +46,6 @@ from kschedx.fixes.new_nodes import models, node_like
 from kschedx.fixes.prices import Dip
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.controllers.kinds import controller_of
-from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.scenarios.rollout.report import (
     FailedEdits,
     RolloutOutcome,
@@ -206,19 +205,9 @@ class RolloutFixProblem(FixProblem[Trial]):
         has_more = not ready.lowest and item.desired_pods > ready.before
         return (Dip(item.name, ready.before, ready.lowest, has_more),)
 
-    def _changed_sets(self, edits: Edits) -> dict[str, Pod]:
-        """Return a pod of each set of an operator's pods that the edits change, by its controller."""
-        item, sets = self.stuck.worst.rollout.steps[-1], dict[str, Pod]()
-        for own in item.pods if isinstance(item, NamedPods) else ():
-            pod = pod_from_template(own.template, item, item.name, {}, "")
-            changed = (edit.apply_to_pod(pod) for edit in edits if isinstance(edit, PodEdit))
-            if own.selected and any(each != pod for each in changed):
-                sets.setdefault(own.controller.name, pod)
-        return sets
-
     def _reach(self, edits: Edits) -> Iterator[str]:
         """Yield a reminder if the edits change several sets of pods, such as a Kafka's pools."""
-        item, names = self.stuck.item, sorted(self._changed_sets(edits))
+        item, names = self.stuck.item, sorted(self.stuck.changed_sets(edits))
         if len(names) > 1:
             whole = len(names) == len(item.members) and f"{item.kind} {item.name}"
             yield f"Do this for all pods of {whole or join_names(names)}."
@@ -238,13 +227,17 @@ class RolloutFixProblem(FixProblem[Trial]):
 
     def describe(self, fix: Fix) -> Fix:
         cluster, item = self.stuck.cluster, self.stuck.worst.item
-        pod, *others = self._changed_sets(fix.edits).values() or [self.stuck.pod]
-        tell = partial(advise, new=True, several_sets=bool(others))
-        stored = cluster.snapshot.get(type(item), key_of(item))
+        pod, *others = self.stuck.changed_sets(fix.edits).values() or [
+            self.stuck.pod_for(fix.edits)
+        ]
         corrects = fix.edits in self._of_pod or isinstance(fix.edits[0], LowerRequest)
-        if not corrects or stored is None or template_of(stored) == item.template:
+        planned = corrects and isinstance(item, NamedPods) and self.stuck.changes_workload
+        tell = partial(advise, new=True, several_sets=bool(others), planned=planned)
+        stored = cluster.snapshot.get(type(item), key_of(item))
+        if not corrects or stored is None or stored.templates == item.templates:
             fix = replace(fix, steps=steps(fix.edits, pod, cluster))
-            is_usual = pod == self.stuck.pod and not others  # such fixes get their advice together
+            # Usual fixes get their advice together.
+            is_usual = pod == self.stuck.pod and not (others or planned)
             return fix if is_usual else tell(Fixes((fix,)), pod, cluster).items[0]
         # The fix corrects a template that the cluster does not have yet, so nothing can patch it.
         cluster = cluster.with_objects([item])

@@ -461,4 +461,9 @@ def _refusal_story(refusal: CreationRefusal) -> Story:
     elif cause == why:
         why = "" if refusal.report else _REFUSED
     waits = "The controller tries again and again, and the rollout waits forever."
-    return Story(cause, (*map(as_sentence, filter(None, [why])), *refusal.evidence, waits))
+    sentences = [*map(as_sentence, filter(None, [why])), *refusal.evidence, waits]
+    if refusal.code == "resources-invalid":
+        sentences.append(
+            "If the template itself is invalid, it may be refused before any pod stops."
+        )
+    return Story(cause, tuple(sentences))

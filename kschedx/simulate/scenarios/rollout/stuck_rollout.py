@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, as_sentence, few_names
-from kschedx.api.workloads.workload import Rollable
+from kschedx.api.workloads.named_pods import NamedPods
+from kschedx.api.workloads.workload import Rollable, as_rollable
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import Owner
@@ -27,7 +28,7 @@ from kschedx.fixes.fix import Fix
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.change import is_under_way
+from kschedx.simulate.scenarios.rollout.change import RESTARTED, differences, is_under_way
 from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.report import NewPod, RolloutRun, Undo
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
@@ -71,6 +72,31 @@ class StuckRollout(Record, dict=True):
     def pod(self) -> Pod:
         item = self.worst.rollout.steps[-1]
         return pod_from_template(item.template, item, item.name, {}, "")
+
+    @property
+    def changes_workload(self) -> bool:
+        """Whether the rollout is more than a restart of what the cluster has."""
+        stored = as_rollable(self.worst.world.initial.store.workloads.get(self.worst.owner))
+        return stored is None or differences(stored, self.worst.item) not in ((), (RESTARTED,))
+
+    def pod_for(self, edits: Edits) -> Pod:
+        """Return `pod`, or a pod of the stuck one's template if only that has what the edits change."""
+        item, live = self.worst.rollout.steps[-1], self.worst.stuck_pod
+        if live is None or _changes(edits, self.pod):
+            return self.pod
+        own = pod_from_template(
+            item.for_pod(live.pod).template, item, item.name, live.pod.labels, ""
+        )
+        return own if _changes(edits, own) else self.pod
+
+    def changed_sets(self, edits: Edits) -> dict[str, Pod]:
+        """Return a pod of each set of an operator's pods that the edits change, by its controller."""
+        item, sets = self.worst.rollout.steps[-1], dict[str, Pod]()
+        for own in item.pods if isinstance(item, NamedPods) else ():
+            pod = pod_from_template(own.template, item, item.name, {}, "")
+            if own.selected and _changes(edits, pod):
+                sets.setdefault(own.controller.name, pod)
+        return sets
 
     def belongs_to_workload(self, owner: Owner | None) -> bool:
         return owner in self.worst.world.store.with_replica_sets(self.worst.owner)
@@ -155,6 +181,10 @@ class StuckRollout(Record, dict=True):
             f"(progressDeadlineAbort), and then {end}"
         )
         return Undo(helps, message, abort=as_sentence(message))
+
+
+def _changes(edits: Edits, pod: Pod) -> bool:
+    return any(edit.apply_to_pod(pod) != pod for edit in edits if isinstance(edit, PodEdit))
 
 
 def fixes_of_pending_pod(stuck: StuckRollout, *, only_corrections: bool) -> Sequence[Fix]:
