@@ -40,7 +40,8 @@ class ResourceFields(Record):
             return cls(operated, pod, pods, is_read=True)
         # The stored resource may lack a set that a manifest adds.
         outline = _outline(operated, pod)
-        return cls(operated, pod, outline and _set_of(pod, outline, whole), is_read=False)
+        pods = None if outline is None else _set_of(pod, outline, whole)
+        return cls(operated, pod, pods, is_read=False)
 
     @property
     def pod_spec(self) -> str:
