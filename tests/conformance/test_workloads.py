@@ -8,9 +8,9 @@ import pytest
 from tests.judges.workloads.compare import all_differences, wrong_outcome
 from tests.questions import FIXTURES
 
-_LINES = gzip.decompress((FIXTURES / "conformance/workloads-1.34.jsonl.gz").read_bytes())
+_LINES = gzip.decompress((FIXTURES / "conformance/workloads.jsonl.gz").read_bytes())
 _RECORDS = {own["id"]: own for own in map(json.loads, _LINES.splitlines())}
-_OTHER_PODS_WAIT = ("lws-k-29", "lws-n-105")
+_OTHER_PODS_WAIT = ("lws-k-29", "lws-n-105", "lws-20261229-56")
 """The known differences: stuck as simulated, but no order that is tried leaves the same pods Pending."""
 
 
