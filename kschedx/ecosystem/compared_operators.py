@@ -40,6 +40,8 @@ class Additions(Record):
     """What an operator puts into the pods, besides the fields in `OWNER_KINDS`."""
 
     helpers: tuple[Helper, ...] = ()
+    sidecars: tuple[str, ...] = ()
+    """The containers whose requests come from the operator's own configuration."""
     requests: Mapping[str, str] = field(default_factory=dict)
     """The default of each single request of the main container."""
     for_sidecars: bool = False
@@ -79,6 +81,8 @@ def _sized(cpu: str, memory: str) -> dict[str, str]:
     return {"cpu": cpu, "memory": memory}
 
 
+_RELOADERS: Final = ("config-reloader", "init-config-reloader")
+
 COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
     ("postgresql.cnpg.io", "Cluster"): Additions(
         unknown=("plugins",), annotations=(POD_PATCH,), jobs={"initdb": False, "join": True}
@@ -104,10 +108,13 @@ COMPARED: Final[Mapping[tuple[str, str], Additions]] = {
                 replaced_by="thanos.resources",
             ),
         ),
+        sidecars=_RELOADERS,
         unknown=(f"{SPREAD}/additionalLabelSelectors",),
         overriding=("shardingStrategy.topology",),
     ),
-    ("monitoring.coreos.com", "Alertmanager"): Additions(requests={"memory": "200Mi"}),
+    ("monitoring.coreos.com", "Alertmanager"): Additions(
+        sidecars=_RELOADERS, requests={"memory": "200Mi"}
+    ),
     ("elasticsearch.k8s.elastic.co", "Elasticsearch"): Additions(
         helpers=(Helper("elastic-internal-init-filesystem", _sized("100m", "50Mi")),),
         init_containers_inherit=True,

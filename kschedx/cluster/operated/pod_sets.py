@@ -146,15 +146,12 @@ class PodSet(Record):
         if setting in (NODE_AFFINITY, SPREAD):
             yield from (own for own, _ in zone_requirement(self.top, self.place.rules))
 
-    def is_sidecar(self, group: str, name: str) -> bool:
+    def is_sidecar(self, name: str) -> bool:
         """Whether a container is known not to get the resources of the main container."""
-        place = self.place
-        if name in (place.rules.container, *place.resource.known.job_notes):
-            return False
-        if place.is_compared and place.rules.container and group == CONTAINERS:
-            return True
+        place, added = self.place, self.place.additions
         stated = (own.get("name") for own in place.setting(CONTAINERS, ()))
-        return name in (*stated, *(own.name for own in place.additions.helpers))
+        known = (*stated, *added.sidecars, *(own.name for own in added.helpers))
+        return name in known and name != place.rules.container
 
     def translate(self, path: FieldPath) -> Iterator[ResourceField]:
         """Yield the resource's fields that may stand for a field of the pod spec."""
@@ -173,7 +170,7 @@ class PodSet(Record):
             for helper in self.place.additions.helpers:
                 if helper.name in named:
                     yield from self.place.fields(helper.replaced_by, rest)
-            if not any(self.is_sidecar(str(path[0]), name) for name in named):
+            if not any(map(self.is_sidecar, named)):
                 yield from self.fields(RESOURCES, rest)
         for setting in PLACEMENT:
             steps = tuple(setting.split("."))
