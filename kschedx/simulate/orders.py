@@ -52,7 +52,9 @@ class Race(Enum):
     """A race that may recur in a simulation. `Choices.happens` decides how it ends."""
 
     NEW_POD_OVERTAKES = auto()
-    """The Pending pods of the snapshot are in back-off when room becomes free."""
+    """The Pending pods of the snapshot are in back-off when room becomes free, as in a busy cluster."""
+    LOWER_PRIORITY_OVERTAKES = auto()
+    """Of these pods, those with the lowest priority leave their back-off first."""
     HIGHEST_FIRST = auto()
     """Of numbered pods that are replaced or created together, the highest comes first."""
     WORKERS_LAG = auto()
@@ -91,12 +93,15 @@ class Choices:
     races: dict[Race, int] = field(default_factory=dict)
     """The races that have come up, with their places in `made`."""
 
-    def choose(self, options: int) -> int:
-        """Pick one of `options` possibilities, record the choice, and return its index."""
+    def choose(self, options: int, *, is_rare: bool = False) -> int:
+        """Pick one of `options` possibilities, record the choice, and return its index.
+
+        The few samples are not spent on a rare choice. Only `alternatives` varies it.
+        """
         number = len(self.made)
         if number < len(self.fixed) and self.fixed[number] < options:
             choice = self.fixed[number]
-        elif self.sample:
+        elif self.sample and not is_rare:
             self.sample = self.sample * 48271 % (2**31 - 1)
             choice = self.sample * options >> 31
         else:
@@ -112,7 +117,8 @@ class Choices:
         """
         if race not in self.races:
             self.races[race] = len(self.made)
-            self.choose(3 if race is Race.WORKERS_LAG else 2)
+            is_rare = race is Race.LOWER_PRIORITY_OVERTAKES
+            self.choose(3 if race is Race.WORKERS_LAG else 2, is_rare=is_rare)
         always = self.made[self.races[race]]
         return (always if always in (0, 1) else self.choose(2)) == 1
 

@@ -566,20 +566,19 @@ class World:
         return is_tried and self.choices.happens(race)
 
     def _requeue(self, event: PodEvent) -> tuple[PodView, ...]:
-        """Requeue the pods that an event may help, and return them.
-
-        In a busy cluster, a pod that has waited for long is always in back-off, so that a new pod
-        overtakes it, whatever their priorities.
-        """
+        """Requeue the pods that an event may help, and return them. A race may delay the old ones."""
         woken, pods = self.queue.move(event, self.now), self.store.pods
-        old = [own.key for own in woken if own.key in pods and self.initial.has(pods[own.key])]
+        old = [own for own in woken if own.key in pods and self.initial.has(pods[own.key])]
         waiting = filter(None, map(pods.get, self.cluster.waiting))
         new = (live for live in waiting if not self.initial.has(live))
         race = Race.NEW_POD_OVERTAKES
         rivals = self.watched if race in self.choices.races else (live.owner for live in new)
-        if old and any(self.happens(race, owner) for owner in rivals):
-            for key in old:
-                self.queue.restart_backoff(key, self.now)
+        if old and not any(self.happens(race, owner) for owner in rivals):
+            race, lowest = Race.LOWER_PRIORITY_OVERTAKES, min(own.priority for own in old)
+            old = [own for own in old if own.priority > lowest]
+            old = old if old and any(self.happens(race, own) for own in self.watched) else []
+        for own in old:
+            self.queue.restart_backoff(own.key, self.now)
         return woken
 
     def wake(self, live: LivePod) -> None:

@@ -10,14 +10,8 @@ from tests.questions import FIXTURES
 
 _LINES = gzip.decompress((FIXTURES / "conformance/workloads.jsonl.gz").read_bytes())
 _RECORDS = {own["id"]: own for own in map(json.loads, _LINES.splitlines())}
-_OTHER_PODS_WAIT = {
-    "kruise-20261229-9": True,
-    "kruise-20261229-182": False,
-    "lws-20261229-56": False,
-    "lws-k-29": False,
-    "lws-n-105": False,
-}
-"""The known differences, and whether each completed. No order that is tried leaves the same pods Pending."""
+_OTHER_PODS_WAIT = ("kruise-20261229-182", "lws-k-29", "lws-n-105")
+"""The known differences: stuck as simulated, but no order that is tried leaves the same pods Pending."""
 
 
 @pytest.mark.parametrize("name", [own for own in _RECORDS if own not in _OTHER_PODS_WAIT])
@@ -27,4 +21,4 @@ def test_kschedx_agrees_with_the_record(name: str) -> None:
 
 @pytest.mark.parametrize("name", _OTHER_PODS_WAIT)
 def test_outcome_is_right_although_other_pods_wait(name: str) -> None:
-    assert wrong_outcome(_RECORDS[name], completed=_OTHER_PODS_WAIT[name]) == ""
+    assert wrong_outcome(_RECORDS[name], completed=False) == ""
