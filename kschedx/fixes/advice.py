@@ -139,9 +139,9 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
 
 def _recreation(fix: Fix, words: Wording) -> Iterator[str]:
     """Yield a sentence if the patch of a template also changes how its pods are updated."""
-    item = template_owner(words.pod, words.cluster.snapshot)
     changes_template = any(isinstance(edit, PodEdit) for edit in fix.edits)
-    if changes_template and item is not None and item.allowing_recreation() != item:
+    item = template_owner(words.pod, words.cluster.snapshot) if changes_template else None
+    if item is not None and item.allowing_recreation() != item:
         yield "It also changes InPlaceOnly to InPlaceIfPossible, so that pods can be recreated."
 
 

@@ -75,7 +75,7 @@ def raised_limits(requests: Mapping[str, Any], limits: Mapping[str, Any]) -> dic
 
 
 def refused_request(place: Place) -> InvalidField | None:
-    """Return the request that the operator's webhook refuses; None if it is known to refuse none."""
+    """Return the request that the operator's webhook refuses; None if no refusal is known."""
     if any((*place.resource.unreadable_paths(), *invalid_fields(place))):
         return None
     path = f"{place.resource.known.path_of(RESOURCES)}.requests"

@@ -252,8 +252,8 @@ class OrderedController(Controller[NamedPods]):
         """Return why the operator would not roll out the present version; empty if it would."""
         row, item = self.row, self.item
         changes = list(images.values())
-        for last in self._versions[-1:]:  # a rollback starts from the version before it
-            main = item.main_container
+        if self._versions:  # a rollback starts from the version before it
+            last, main = self._versions[-1], item.main_container
             changes = [(_image_of(last.template.spec, main), _image_of(item.template.spec, main))]
         for old, new in changes:
             if what := _version_obstacle(row, _version_of(old), _version_of(new)):
