@@ -1,7 +1,7 @@
 """The interface of a scheduling queue, and the cluster events that requeue pending pods."""
 
 import enum
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from fractions import Fraction
 
 from kschedx.api.node import Node
@@ -96,11 +96,12 @@ class SimulatedQueue:
         """
         return None
 
-    def put_back(self, entry: QueuedPod) -> None:
-        """Undo `pop` for a pod that was not tried, by returning it to the front of the queue.
+    def due(self) -> Iterable[QueuedPod]:
+        """Return the pods that wait for an attempt, if this queue hands them out one at a time."""
+        return ()
 
-        Only queues that implement `peek` need this method.
-        """
+    def swap(self, popped: QueuedPod, other: QueuedPod) -> QueuedPod:
+        """Undo `pop` for a pod that was not tried, and pop `other` instead, which is `due`."""
         raise NotImplementedError
 
     def fail(

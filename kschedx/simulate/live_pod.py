@@ -2,6 +2,7 @@
 
 from functools import cached_property
 
+from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.api.workloads.workload import REVISION_LABEL
@@ -61,6 +62,15 @@ class LivePod(Record, dict=True):
         """Whether the pod is neither finished nor being deleted. Upstream: IsPodActive."""
         # Not the two cached properties: filling them for every pod of a cluster takes longer.
         return not self.view.terminating and not self.view.pod.terminal
+
+    @property
+    def restarts(self) -> int:
+        return max((own.restart_count for own in self.pod.status.container_statuses), default=0)
+
+    @property
+    def deletion_cost(self) -> int:
+        cost = self.pod.metadata.annotations.get("controller.kubernetes.io/pod-deletion-cost", "")
+        return parse_integer(cost) or 0
 
     def available(self, min_ready_seconds: int, now: Seconds) -> bool:
         """Whether the pod has been Ready for `min_ready_seconds`. Upstream: IsPodAvailable."""

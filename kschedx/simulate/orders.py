@@ -33,7 +33,7 @@ MAX_RUNS: Final = 8
 On 167 recorded rollouts, raising the limit from 8 to 60 found no further outcome.
 """
 MAX_SAMPLES: Final = 48
-"""Maximum number of further orders that are drawn for a LeaderWorkerSet, whose races interact."""
+"""Maximum number of further orders that are drawn if a `Race` comes up, since races interact."""
 _MAX_SAMPLED_CHOICES: Final = 2000
 """The limit for all choices in these orders, so that a large rollout gets fewer."""
 MAX_ALTERNATIVES: Final = 100
@@ -46,21 +46,22 @@ MAX_NODE_EVALUATIONS: Final = 50_000
 
 No further simulation starts once the scheduler has checked a pod against a node this many times.
 """
+_EACH_TIME: Final = 2
 
 
 class Race(Enum):
-    """A race that may recur in a simulation. `Choices.happens` decides how it ends."""
+    """A race that may recur in a simulation. `Choices.decide` decides how it ends."""
 
     NEW_POD_OVERTAKES = auto()
     """The Pending pods of the snapshot are in back-off when room becomes free, as in a busy cluster."""
-    LOWER_PRIORITY_OVERTAKES = auto()
-    """Of these pods, those with the lowest priority leave their back-off first."""
+    BACKOFF_DECIDES = auto()
+    """Of the waiting pods that could take freed room, any may leave its back-off first."""
     HIGHEST_FIRST = auto()
     """Of numbered pods that are replaced or created together, the highest comes first."""
     WORKERS_LAG = auto()
     """The workers of a group are created later than the leaders of other groups."""
     DELETION_LAGS = auto()
-    """New leaders are scheduled before the old ones are deleted."""
+    """New leaders are scheduled before old leaders or workers are deleted."""
 
 
 RACING_KINDS: Final = frozenset({"CloneSet", "StatefulSet.apps.kruise.io", "LeaderWorkerSet"})
@@ -93,15 +94,12 @@ class Choices:
     races: dict[Race, int] = field(default_factory=dict)
     """The races that have come up, with their places in `made`."""
 
-    def choose(self, options: int, *, is_rare: bool = False) -> int:
-        """Pick one of `options` possibilities, record the choice, and return its index.
-
-        The few samples are not spent on a rare choice. Only `alternatives` varies it.
-        """
+    def choose(self, options: int) -> int:
+        """Pick one of `options` possibilities, record the choice, and return its index."""
         number = len(self.made)
         if number < len(self.fixed) and self.fixed[number] < options:
             choice = self.fixed[number]
-        elif self.sample and not is_rare:
+        elif self.sample:
             self.sample = self.sample * 48271 % (2**31 - 1)
             choice = self.sample * options >> 31
         else:
@@ -110,17 +108,16 @@ class Choices:
         self.options.append(options)
         return choice
 
-    def happens(self, race: Race) -> bool:
-        """Return whether the race ends as its name says. The first call chooses how it always ends.
+    def decide(self, race: Race, options: int = 2) -> int:
+        """Return the index of the option with which a race ends this time.
 
-        `WORKERS_LAG` has a third option, with which each call is a choice of its own.
+        The first call chooses the rule: always the first option, always the last, or a choice each time.
         """
         if race not in self.races:
             self.races[race] = len(self.made)
-            is_rare = race is Race.LOWER_PRIORITY_OVERTAKES
-            self.choose(3 if race is Race.WORKERS_LAG else 2, is_rare=is_rare)
-        always = self.made[self.races[race]]
-        return (always if always in (0, 1) else self.choose(2)) == 1
+            self.choose(3)
+        rule = self.made[self.races[race]]
+        return self.choose(options) if rule == _EACH_TIME else rule * (options - 1)
 
     def repeat(self) -> Choices:
         """Return new Choices that repeat this order of events in another simulation."""
@@ -133,9 +130,14 @@ class Choices:
 
     @property
     def sample_count(self) -> int:
-        """The number of orders to draw after this one, if it is the first of a LeaderWorkerSet."""
-        is_first = Race.WORKERS_LAG in self.races and self.least_favourable and not self.sample
+        """The number of orders to draw after this one, if it is the first and has a race."""
+        is_first = self.races and self.least_favourable and not self.sample
         return min(MAX_SAMPLES, _MAX_SAMPLED_CHOICES // len(self.made)) if is_first else 0
+
+    def with_other_winners(self) -> list[Choices]:
+        """Return an order for each race of this one, in which that race always ends the other way."""
+        open_races = (number for number in self.races.values() if number >= len(self.fixed))
+        return [self._changed(number, int(not self.made[number])) for number in open_races]
 
     def alternatives(self) -> list[Choices]:
         """Return other orders of events that can be simulated next.
@@ -143,15 +145,18 @@ class Choices:
         Each repeats this simulation up to one choice, and then takes a different option. Those that
         differ in a race come first, then any samples, and then those that differ at the latest choice.
         """
-        numbers, races = range(len(self.made) - 1, len(self.fixed) - 1, -1), self.races.values()
+        races = self.with_other_winners()
+        samples = (Choices(sample=pow(7, 100 + n**2, 2**31 - 1)) for n in range(self.sample_count))
         changed = (
-            Choices((*self.made[:number], option), last=self.last)
-            for number in sorted(numbers, key=lambda number: number not in races)
+            self._changed(number, option)
+            for number in reversed(range(len(self.fixed), len(self.made)))
             for option in range(self.options[number])
             if option != self.made[number]
         )
-        samples = (Choices(sample=pow(7, 100 + n**2, 2**31 - 1)) for n in range(self.sample_count))
-        return [*islice(changed, len(races)), *samples, *islice(changed, MAX_ALTERNATIVES)]
+        return [*races, *samples, *(c for c in islice(changed, MAX_ALTERNATIVES) if c not in races)]
+
+    def _changed(self, number: int, option: int) -> Choices:
+        return Choices((*self.made[:number], option), last=self.last)
 
 
 class Run(Protocol):

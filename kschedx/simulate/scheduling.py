@@ -8,6 +8,7 @@ Differences: an attempt takes no time; binding never fails.
 from collections import Counter
 from collections.abc import Mapping
 from functools import partial
+from itertools import islice
 from typing import Final
 
 from kschedx.api.record import replace
@@ -25,8 +26,11 @@ from kschedx.engine.queue import QueuedPod
 from kschedx.engine.scheduler import Scheduler
 from kschedx.simulate import kubelet
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.orders import RACING_KINDS, Race
 from kschedx.simulate.world import World
 
+MAX_RIVALS: Final = 32
+"""Maximum number of queued pods that are considered for the same freed room."""
 _ERROR = frozenset({"error"})
 _BINDING: Final = "Binding"
 _STARTED: Final = (_BINDING, "Bound", "Running", "Succeeded")
@@ -39,6 +43,7 @@ def run(world: World) -> bool:
     """
     tried = False
     only_fails = partial(_plugins_if_skippable, world)
+    has_races = any(owner.kind in RACING_KINDS for owner in world.watched)
     while world.busy_for is None:
         world.queue.fail_while(only_fails, world.now)
         entries = world.queue.pop(world.now)
@@ -46,7 +51,8 @@ def run(world: World) -> bool:
             break
         tried = True
         if len(entries) == 1:
-            entries = (_choose_among_equals(world, entries[0]),)
+            entry = _choose_among_equals(world, entries[0])
+            entries = (_choose_by_backoff(world, entry) if has_races else entry,)
         waiting = [live for entry in entries if (live := _pending_pod(world, entry)) is not None]
         decisions = world.decisions.session([live.view for live in waiting], world.cluster)
         for entry in entries:
@@ -95,22 +101,43 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
     # If both fail, they come in any order again next time.
     if not any(map(_changes_something, decisions.values())) or world.choose(2) == 0:
         return entry
-    world.queue.pop(world.now)
-    world.queue.put_back(entry)
-    return replace(other, attempts=other.attempts + 1)
+    return world.queue.swap(entry, other)
 
 
-def _choose_within_groups(world: World, live: LivePod) -> LivePod:
-    """Choose which waiting pod of a LeaderWorkerSet gets freed room. Unknown back-offs decide that.
+def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
+    """Choose which of the pods that could take freed room is tried first.
 
-    The last option is a pod of the group that lacks the fewest, which may become Ready with it.
+    A pod that has failed before may be in back-off or not, and no snapshot tells. The last option is
+    a pod under test, of the group that lacks the fewest, which may become Ready with it.
     """
-    if live.owner not in world.watched or GROUP_INDEX_LABEL not in live.pod.labels:
-        return live
-    waiting = [own for own in world.store.pods_of(live.owner) if not own.node]
-    lacks = Counter(own.pod.labels.get(GROUP_INDEX_LABEL) for own in waiting)
-    waiting.sort(key=lambda own: (-lacks[own.pod.labels.get(GROUP_INDEX_LABEL)], own.key))
-    return (live, *waiting)[world.choose(len(waiting) + 1)] if waiting[1:] else live
+
+    def acts(own: QueuedPod) -> bool:
+        return _changes_something(world.decisions.decide(own.pod, world.cluster))
+
+    def group_of(own: QueuedPod) -> str | None:
+        is_watched = world.store.pods[own.key].owner in world.watched
+        return own.pod.pod.labels.get(GROUP_INDEX_LABEL, "") if is_watched else None
+
+    def may_lead(own: QueuedPod) -> bool:
+        if entry.attempts == 1:
+            return own.attempts > 0 and own.pod.priority >= entry.pod.priority
+        return own.attempts > 0 or group_of(entry) is not None
+
+    due, rivals = list(islice(world.queue.due(), MAX_RIVALS)), [entry]
+    for own in due:
+        if may_lead(own) and not any(_are_alike(own, rival) for rival in rivals) and acts(own):
+            rivals.append(own)
+    if len(rivals) == 1 or not acts(entry):
+        return entry
+    lacks = Counter(map(group_of, (entry, *due)))
+    rivals.sort(key=lambda own: (group_of(own) is not None, -lacks[group_of(own)]))
+    first = (entry, *rivals)[world.choices.decide(Race.BACKOFF_DECIDES, len(rivals) + 1)]
+    return entry if first is entry else world.queue.swap(entry, first)
+
+
+def _are_alike(one: QueuedPod, other: QueuedPod) -> bool:
+    first, second = one.pod.pod, other.pod.pod
+    return bool(first.labels) and first.labels == second.labels and first.spec == second.spec
 
 
 def _changes_something(decision: Decision) -> bool:
@@ -125,10 +152,6 @@ def _pending_pod(world: World, entry: QueuedPod) -> LivePod | None:
 
 def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: LivePod) -> None:
     if decision.winners:
-        rival = _choose_within_groups(world, live) if entry.attempts > 1 else live
-        if rival is not live and (own := world.decisions.decide(rival.view, world.cluster)).winners:
-            world.queue.put_back(entry)
-            live, decision = rival, own
         _bind(world, live, _pick_node(world, live, decision.winners))
         return
     if decision.unknown_reason:

@@ -563,7 +563,7 @@ class World:
     def happens(self, race: Race, owner: Owner | None) -> bool:
         """Return whether a race of this workload's pods ends as its name says."""
         is_tried = owner is not None and owner.kind in RACING_KINDS and owner in self.watched
-        return is_tried and self.choices.happens(race)
+        return is_tried and self.choices.decide(race) == 1
 
     def _requeue(self, event: PodEvent) -> tuple[PodView, ...]:
         """Requeue the pods that an event may help, and return them. A race may delay the old ones."""
@@ -573,12 +573,9 @@ class World:
         new = (live for live in waiting if not self.initial.has(live))
         race = Race.NEW_POD_OVERTAKES
         rivals = self.watched if race in self.choices.races else (live.owner for live in new)
-        if old and not any(self.happens(race, owner) for owner in rivals):
-            race, lowest = Race.LOWER_PRIORITY_OVERTAKES, min(own.priority for own in old)
-            old = [own for own in old if own.priority > lowest]
-            old = old if old and any(self.happens(race, own) for own in self.watched) else []
-        for own in old:
-            self.queue.restart_backoff(own.key, self.now)
+        if old and any(self.happens(race, owner) for owner in rivals):
+            for own in old:
+                self.queue.restart_backoff(own.key, self.now)
         return woken
 
     def wake(self, live: LivePod) -> None:

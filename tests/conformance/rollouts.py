@@ -120,7 +120,7 @@ def rollout_of(
 
 def simulate(record: Mapping[str, Any], version: str, gates: Mapping[str, bool]) -> dict[str, Any]:
     """How the recorded rollout ends here, in the least favourable order."""
-    return _end(record, rollout_of(record, version, gates).simulate())
+    return end_of(record, rollout_of(record, version, gates).simulate())
 
 
 def ends(
@@ -133,7 +133,7 @@ def ends(
     """How it ends in each legal order, the least favourable first; at most so many are played."""
     rollout = rollout_of(record, version, gates, timing)
     for choices in every_order(most):
-        yield _end(record, rollout.simulate(choices))
+        yield end_of(record, rollout.simulate(choices))
 
 
 def every_order(most: int) -> Iterator[Choices]:
@@ -150,7 +150,7 @@ def every_order(most: int) -> Iterator[Choices]:
             queue.extend(choices.alternatives())
 
 
-def _end(record: Mapping[str, Any], played: SimulatedRollout) -> dict[str, Any]:
+def end_of(record: Mapping[str, Any], played: SimulatedRollout) -> dict[str, Any]:
     _, namespace, _ = record["workload"].split("/")
     prefix = f"{namespace}/"
     return {

@@ -10,24 +10,14 @@ from tests.questions import FIXTURES
 
 _LINES = gzip.decompress((FIXTURES / "conformance/workloads.jsonl.gz").read_bytes())
 _RECORDS = {own["id"]: own for own in map(json.loads, _LINES.splitlines())}
-_OTHER_PODS_WAIT = ("kruise-20261229-182", "lws-k-29", "lws-n-105")
-"""The known differences: stuck as simulated, but no order that is tried leaves the same pods Pending."""
-_MISSED_DEADLOCK = "kruise-second-167"
-_AGREEING = [own for own in _RECORDS if own not in (*_OTHER_PODS_WAIT, _MISSED_DEADLOCK)]
+_SLOW_SCHEDULER = "lws-k-29"
+"""Its scheduler tried no waiting pod for seconds, while several new ones were created."""
 
 
-@pytest.mark.parametrize("name", _AGREEING)
+@pytest.mark.parametrize("name", [own for own in _RECORDS if own != _SLOW_SCHEDULER])
 def test_kschedx_agrees_with_the_record(name: str) -> None:
     assert all_differences(_RECORDS[name]) == []
 
 
-@pytest.mark.parametrize("name", _OTHER_PODS_WAIT)
-def test_outcome_is_right_although_other_pods_wait(name: str) -> None:
-    assert wrong_outcome(_RECORDS[name], completed=False) == ""
-
-
-@pytest.mark.xfail(
-    reason="in each order that is tried, the rival is in back-off when room is freed"
-)
-def test_deadlock_of_a_rollback_is_found_although_few_orders_have_it() -> None:
-    assert wrong_outcome(_RECORDS[_MISSED_DEADLOCK], completed=False) == ""
+def test_outcome_is_right_although_other_pods_wait() -> None:
+    assert wrong_outcome(_RECORDS[_SLOW_SCHEDULER], completed=False) == ""

@@ -17,7 +17,7 @@ from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.kruise import REPLACES_EARLY_LABEL, STATE_LABEL
 from kschedx.simulate.controllers.cloneset import CountedPod, count_updates, plan_of
-from kschedx.simulate.scenarios.rollout.change import with_image, with_requests
+from kschedx.simulate.scenarios.rollout.change import with_image, with_replicas, with_requests
 from tests.simulate.clusters import (
     choice,
     cluster,
@@ -219,6 +219,22 @@ def test_surge_pod_is_ready_before_an_old_pod_goes():
         *("created", "ready", "deleted"),
         *("created", "ready", "deleted"),
     ]
+
+
+@pytest.mark.parametrize(
+    ("key", "left"), [("", ["n1", "n2", "n3", "n4"]), ("zone", ["n1", "n1", "n3", "n4"])]
+)
+def test_scale_in_takes_each_pod_from_the_fullest_node_or_zone(key, left):
+    zones = {"n1": "a", "n2": "b", "n3": "b", "n4": "b"}
+    nodes = [node(name, labels={"zone": zone}) for name, zone in zones.items()]
+    item, *pods = clone_set("1", "n1", "n1", "n1", "n2", "n2", "n3", "n4")
+    rule = {"maxSkew": 9, "topologyKey": key, "whenUnsatisfiable": "ScheduleAnyway"}
+    item["spec"]["template"]["spec"]["topologySpreadConstraints"] = [rule] if key else []
+    snapshot = cluster(*nodes, item, pods)
+
+    rollout = rolled(snapshot, with_replicas(workload(snapshot, "web"), 4))
+
+    assert sorted(places(rollout).values()) == left
 
 
 def test_pod_without_a_node_is_replaced_first():

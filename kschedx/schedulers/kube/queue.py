@@ -7,6 +7,7 @@ rejections.
 
 import math
 from collections.abc import Collection, Iterable
+from itertools import chain
 from typing import ClassVar, Final
 
 from kschedx.api.record import replace
@@ -78,6 +79,9 @@ class SchedulingQueue(PriorityQueue):
         first = super().peek()
         # With an empty active queue, pods are retried before their back-off ends.
         return self._backoff.first() if first is None and self._pops_early else first
+
+    def due(self) -> Iterable[QueuedPod]:
+        return chain(super().due(), self._backoff.values())
 
     def expiry(self, entry: QueuedPod) -> Seconds:
         """Return the time at which the pod's back-off ends. Upstream: getBackoffTime."""

@@ -155,8 +155,13 @@ class PriorityQueue(SimulatedQueue):
     def peek(self) -> QueuedPod | None:
         return self._active.first()
 
-    def put_back(self, entry: QueuedPod) -> None:
-        self._activate(replace(entry, attempts=entry.attempts - 1))
+    def due(self) -> Iterable[QueuedPod]:
+        return self._active.values()
+
+    def swap(self, popped: QueuedPod, other: QueuedPod) -> QueuedPod:
+        self._take(other)
+        self._activate(replace(popped, attempts=popped.attempts - 1))
+        return replace(other, attempts=other.attempts + 1)
 
     def fail(
         self, entry: QueuedPod, pod: PodView, rejected_by: frozenset[str], now: Seconds

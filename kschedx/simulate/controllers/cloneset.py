@@ -2,10 +2,13 @@
 
 Upstream: openkruise/kruise pkg/controller/cloneset/sync (1.9).
 Differences: the gates CloneSetPartitionRollback and PreparingUpdateAsUpdate are off, as they are by
-default. With a priorityStrategy or scatterStrategy, any order of the pods counts as possible.
+default. With a priorityStrategy or scatterStrategy, any order of the pods counts as possible. With several
+spread rules, only the first pod of a scale-in is ranked exactly.
 """
 
+from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
+from math import log
 from typing import Final
 
 from kschedx.api.numbers import scaled_value
@@ -26,7 +29,6 @@ from kschedx.simulate.controllers.kruise import (
     lifecycle_state,
     needs_recreation,
 )
-from kschedx.simulate.controllers.replicaset import choose_pods_to_delete
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.statefulset_claims import claims_of, ensure_claims, with_claims
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix, template_hash
@@ -257,7 +259,7 @@ class CloneSetController(RevisionController[CloneSet]):
         done = {key: each for key, each in counted.items() if each.new or each.leaving}
         old = sorted((live for live in pods if live.key not in done), key=self._rank)
         count = count_updates(plan, [*done.values(), *(counted[live.key] for live in old)])
-        order = DeletionOrder(world, world.cluster.view(Pod(spec=item.template.spec)))
+        order = self._deletion_order()
         for _ in range(count):
             first = self._rank(old[0])
             live = order.choose_next([each for each in old if self._rank(each) == first])
@@ -271,13 +273,10 @@ class CloneSetController(RevisionController[CloneSet]):
     def _rank(self, live: LivePod) -> tuple[Seconds, ...]:
         """Return the pod's place in the order of updates. Upstream: ActivePods.Less."""
         strategy = self.item.spec.update_strategy
-        running = live.pod.status.phase in ("", "Running")
         later = lifecycle_state(self.world, live) != PREPARING_UPDATE
-        state = (later, bool(live.node), running, live.ready, live.key not in self._condemned)
-        if strategy.priority_strategy is not None or strategy.scatter_strategy:
-            return state
-        restarts = max((s.restart_count for s in live.pod.status.container_statuses), default=0)
-        return *state, -(live.ready_since or 0), -restarts, -live.created
+        state = (later, *_state(live), live.key not in self._condemned)
+        is_open = strategy.priority_strategy is not None or strategy.scatter_strategy
+        return state if is_open else (*state, *_youth(live))
 
     def stated_assumptions(self) -> Iterator[str]:
         world, item, revisions = self.world, self.item, self.revisions
@@ -303,4 +302,44 @@ class CloneSetController(RevisionController[CloneSet]):
         return super().held_by(old, healthy=healthy)
 
     def pods_to_delete(self, active: Sequence[LivePod], count: int) -> Sequence[LivePod]:
-        return choose_pods_to_delete(self.world, self.item, active, count)
+        """Choose the pods that a scale-in deletes. Upstream: choosePodsToDelete."""
+        if count >= len(active):
+            return active
+        order = self._deletion_order()
+        keys = [rule.topology_key for rule in self.item.template.spec.topology_spread_constraints]
+        left = {live.key: ((*_state(live), live.deletion_cost), _youth(live)) for live in active}
+        pods, chosen = self.world.store.pods, list[LivePod]()
+        for _ in range(count):
+            on_node = _node_ranks(self.world, keys, Counter(pods[key].node for key in left))
+            ranks = {key: (one, on_node[pods[key].node], two) for key, (one, two) in left.items()}
+            first = min(ranks.values())
+            chosen.append(order.choose_next([pods[key] for key in left if ranks[key] == first]))
+            del left[chosen[-1].key]
+        return chosen
+
+    def _deletion_order(self) -> DeletionOrder:
+        return DeletionOrder(self.world, self.world.cluster.view(Pod(spec=self.item.template.spec)))
+
+
+def _node_ranks(world: World, keys: list[str], pods: Counter[str]) -> dict[str, tuple[float, int]]:
+    """Rank nodes by their `pods`: first the fullest node of the fullest domain of the spread `keys`.
+
+    Upstream: NewSameNodeRanker and NewSpreadConstraintsRanker.
+    """
+    labels = {name: own.labels if (own := world.cluster.nodes.get(name)) else {} for name in pods}
+    domains = {name: tuple((k, own[k]) for k in keys if k in own) for name, own in labels.items()}
+    sizes = Counter(domain for name in pods.elements() for domain in domains[name])
+    counts = Counter(key for key, _ in sizes)
+    most = {domains[name]: count for name, count in reversed(pods.most_common())}
+    return {
+        name: (-sum(sizes[one] * log(counts[one[0]] + 2) for one in own), most[own] - pods[name])
+        for name, own in domains.items()
+    }
+
+
+def _state(live: LivePod) -> tuple[bool, ...]:
+    return bool(live.node), live.pod.status.phase in ("", "Running"), live.ready
+
+
+def _youth(live: LivePod) -> tuple[Seconds, ...]:
+    return -(live.ready_since or 0), -live.restarts, -live.created

@@ -236,9 +236,13 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         world, leader = self.world, group.get(0)
         uid, positions = self._workers.pop(index, (None, set()))
         if leader is None or leader.uid != uid:
-            for position in sorted(group.keys() - {0}):
-                world.delete(group[position].key, why="its leader is gone")
             positions = set()
+        others = (group[position] for position in sorted(group.keys() - positions - {0}))
+        orphans = [live for live in others if not live.terminating]
+        is_replacing = world.pods_changed_at == world.now and not (leader and leader.node)
+        if not (orphans and is_replacing and self._deletion_lags()):
+            for live in orphans:
+                world.delete(live.key, why="its leader is gone")
         if leader is None:
             return
         self._workers[index] = leader.uid, positions
@@ -326,6 +330,12 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         self._may_create -= created
         return created
 
+    def _deletion_lags(self) -> bool:
+        """Return whether the scheduler tries a new leader first. If so, sync again a moment later."""
+        if lags := self.world.happens(Race.DELETION_LAGS, self.owner):
+            self.world.event_queue.add(self.world.now + _MOMENT_SECONDS, RESYNC, self.owner)
+        return lags
+
     def _delete_leaders(self) -> None:
         """Delete surplus leaders, and outdated ones from the partition up, as a StatefulSet does."""
         world, limits, groups = self.world, self.item.limits, self._groups()
@@ -338,8 +348,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             self._current = self._update
         outdated = [n for n in reversed(old) if n >= self._partition and leaders[n].active]
         is_creating = any(own.created == world.now and not own.node for own in leaders.values())
-        if outdated and is_creating and world.happens(Race.DELETION_LAGS, self.owner):
-            world.event_queue.add(world.now + _MOMENT_SECONDS, RESYNC, self.owner)
+        if outdated and is_creating and self._deletion_lags():
             return
         if world.server.enabled("MaxUnavailableStatefulSet"):
             room = max(max(limits.max_surge + limits.max_unavailable, 1) - len(down), 0)

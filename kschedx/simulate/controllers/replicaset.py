@@ -13,7 +13,6 @@ from collections.abc import Sequence
 from itertools import takewhile
 
 from kschedx.api.meta import Object, ObjectMeta, StringMap
-from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.workloads.job import Job
@@ -30,8 +29,6 @@ from kschedx.simulate.controllers.templates import reference_to
 from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
-
-_COST = "controller.kubernetes.io/pod-deletion-cost"
 
 
 class ReplicaController(Controller[W]):
@@ -117,15 +114,14 @@ def choose_pods_to_delete(
     phases = {"Pending": 0, "Unknown": 1, "Running": 2}
 
     def order(live: LivePod) -> tuple[float, ...]:
-        restarts = max((s.restart_count for s in live.pod.status.container_statuses), default=0)
         return (
             bool(live.node),
             phases.get(live.pod.status.phase or "Running", 2),
             live.ready,
-            _deletion_cost(live),
+            live.deletion_cost,
             -ranks.get(live.node, 0),
             _age_bucket(world, live.ready_since),
-            -restarts,
+            -live.restarts,
             _age_bucket(world, live.created),
         )
 
@@ -179,11 +175,6 @@ def _replacement_pod(world: World, item: Object) -> PodView | None:
     if without_hash(item.spec.template) == template:
         return None
     return world.cluster.view(Pod(spec=template.spec))
-
-
-def _deletion_cost(live: LivePod) -> int:
-    cost = live.pod.metadata.annotations.get(_COST)
-    return 0 if cost is None else parse_integer(cost) or 0
 
 
 def _age_bucket(world: World, since: Seconds | None) -> int:

@@ -175,7 +175,7 @@ def rolls_out(  # noqa: PLR0913
 
     first = Choices()
     try:
-        return helps(first) and all(map(helps, first.alternatives()[: len(first.races)]))
+        return helps(first) and all(map(helps, first.with_other_winners()))
     except _TooLongError:
         return None
 

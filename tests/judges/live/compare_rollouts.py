@@ -50,6 +50,18 @@ def _deadline_exceeded(recorded: Mapping[str, Any]) -> bool | None:
     return reasons == ["ProgressDeadlineExceeded"] if reasons else None
 
 
+def distance(recorded: Mapping[str, Any], got: Mapping[str, Any]) -> int:
+    """The number of pods that only one of the two ends has in that state."""
+    makers = _makers(recorded)
+    want, have = (
+        Counter(named.items()) + generated
+        for named, generated in (
+            _states(own, makers) for own in (recorded["placed_after"], got["pods"])
+        )
+    )
+    return ((want - have) + (have - want)).total()
+
+
 def differences(recorded: Mapping[str, Any], got: Mapping[str, Any]) -> list[str]:
     """One line per difference; empty where the two end alike."""
     found = []

@@ -6,6 +6,7 @@ import json
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from itertools import chain
+from operator import itemgetter
 from random import Random
 from typing import Any, Final
 
@@ -21,12 +22,12 @@ from kschedx.fixes.fix import Fix
 from kschedx.gate.applied import apply
 from kschedx.gate.delivery import ManifestChange, plan_delivery
 from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.orders import explore
+from kschedx.simulate.orders import Choices, explore
 from kschedx.snapshot.files.manifests import parse_manifests
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane, setup
-from tests.conformance.rollouts import STAND_IN, ends, rollout_of
-from tests.judges.live.compare_rollouts import differences
+from tests.conformance.rollouts import STAND_IN, end_of, every_order, rollout_of
+from tests.judges.live.compare_rollouts import differences, distance
 from tests.judges.live.control_plane import Raw
 from tests.judges.workloads.generate import EXCLUSIVE, templates_of
 from tests.loading import snapshot_from_objects
@@ -86,16 +87,35 @@ def rollout_differences(record: Raw) -> list[str]:
     }
     if wrong := wrong_outcome(record, completed=real["all_updated_and_ready"]):
         return [wrong]
-    found = []
-    orders = (ends(record, record["version"], record["gates"], MAX_ORDERS, own) for own in _TIMINGS)
-    for end in chain.from_iterable(orders):
-        end["pods"] = [
-            state(p["pod"], p["uid"], p["node"], p["image"], ready=p["ready"]) for p in end["pods"]
-        ]
-        found.append(differences(real, end))
-        if not found[-1]:
-            return []
-    return found[0]
+    tried: list[tuple[int, Choices, list[str]]] = []
+    for timing in _TIMINGS:
+        rollout, start = rollout_of(record, record["version"], record["gates"], timing), len(tried)
+        for choices in chain(every_order(MAX_ORDERS), _near_the_closest(tried, start)):
+            end = end_of(record, rollout.simulate(choices))
+            end["pods"] = [
+                state(p["pod"], p["uid"], p["node"], p["image"], ready=p["ready"])
+                for p in end["pods"]
+            ]
+            if not (found := differences(real, end)):
+                return []
+            tried.append((distance(real, end), choices, found))
+    return min(tried, key=itemgetter(0))[2]
+
+
+def _near_the_closest(tried: list[tuple[int, Choices, list[str]]], start: int) -> Iterator[Choices]:
+    """Yield orders that differ from the closest one so far in one choice, or from that choice on.
+
+    A rollout can have more ends than the first orders reach.
+    """
+    random = Random(0)
+    for _ in range(MAX_ORDERS):
+        closest = min(reversed(tried[start:]), key=itemgetter(0))[1]
+        if not closest.made:
+            return
+        made, number = list(closest.made), random.randrange(len(closest.made))
+        made[number] = (made[number] + random.randint(1, 3)) % closest.options[number]
+        kept = made[: random.choice((number + 1, None))]
+        yield Choices(tuple(kept), sample=random.randrange(1, 2**31 - 1))
 
 
 def _fields(pod: Pod, record: Raw) -> str:
