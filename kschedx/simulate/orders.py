@@ -45,6 +45,7 @@ MAX_NODE_EVALUATIONS: Final = 50_000
 """The work limit of a search through orders of events.
 
 No further simulation starts once the scheduler has checked a pod against a node this many times.
+But no failure is reported without a try of the most favourable order.
 """
 _EACH_TIME: Final = 2
 
@@ -205,7 +206,7 @@ def explore(
     queue = deque([Choices(last=True), *first.alternatives()])
     runs, max_runs = 1, max_runs + first.sample_count
     while queue and worst.succeeds == best.succeeds:
-        if runs >= max_runs or budget.used_up:
+        if runs >= max_runs or (budget.used_up and (runs > 1 or worst.succeeds)):
             return Exploration(worst, best, runs, complete=False)
         choices = queue.popleft()
         fixed = choices.fixed

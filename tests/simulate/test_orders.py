@@ -70,6 +70,15 @@ def test_the_search_ends_at_its_limit_and_reports_it() -> None:
     assert (explored.runs, explored.complete) == (3, False)
 
 
+def test_a_large_rollout_is_no_deadlock_before_the_best_order_was_tried(monkeypatch) -> None:
+    monkeypatch.setattr("kschedx.simulate.orders.MAX_NODE_EVALUATIONS", 0)
+    never: dict[str, Any] = {"priority": 1000, "preemptionPolicy": "Never"}
+
+    report = _report(cluster(*TWO, stateful_set("web", "3", "n1", "n2", **never), HUNGRY))
+
+    assert (report.outcome, report.search.runs) == (RolloutOutcome.AT_RISK, 2)
+
+
 def test_a_run_that_never_settles_is_not_checked() -> None:
     """The victim returns to another node of the zone, which repels the waiting pod again."""
     term = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"app": "web"}}}
