@@ -103,18 +103,18 @@ def rollout_differences(record: Raw) -> list[str]:
 
 
 def _near_the_closest(tried: list[tuple[int, Choices, list[str]]], start: int) -> Iterator[Choices]:
-    """Yield orders that differ from the closest one so far in one choice, or from that choice on.
+    """Yield orders that differ from the closest one so far in one choice, from it on, or in all.
 
     A rollout can have more ends than the first orders reach.
     """
     random = Random(0)
-    for _ in range(MAX_ORDERS):
+    for _ in range(3 * MAX_ORDERS):
         closest = min(reversed(tried[start:]), key=itemgetter(0))[1]
         if not closest.made:
             return
         made, number = list(closest.made), random.randrange(len(closest.made))
         made[number] = (made[number] + random.randint(1, 3)) % closest.options[number]
-        kept = made[: random.choice((number + 1, None))]
+        kept = made[: random.choice((None, number + 1, 0))]
         yield Choices(tuple(kept), sample=random.randrange(1, 2**31 - 1))
 
 

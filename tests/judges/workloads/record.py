@@ -111,7 +111,19 @@ class Recorder:
         items += (*self._items({"kind": "PriorityClass"}), *self._items(web, case))
         return {"apiVersion": "v1", "kind": "List", "items": items}
 
-    def _prepare(self, cases: Mapping[str, Scenario]) -> dict[str, Raw]:
+    def _retry_pending_pods(self) -> None:
+        """Add a node that no pod selects. The scheduler may else take five minutes to retry a pod."""
+        room = {"cpu": "64", "memory": "1Ti", "pods": "110"}
+        labels = {HOST: "spare", ZONE: "spare"}
+        status = {"allocatable": room, "conditions": [{"type": "Ready", "status": "True"}]}
+        self._create(
+            {"kind": "Node", "metadata": {"name": "spare", "labels": labels}, "status": status}
+        )
+        self._api.call("PATCH", "/api/v1/nodes/spare", {"spec": {"taints": None}}, MERGE)
+        self._kubelets.settle(_PAUSE_SECONDS)
+        self._api.call("DELETE", "/api/v1/nodes/spare")
+
+    def _prepare(self, cases: Mapping[str, Scenario], *, retries: bool = False) -> dict[str, Raw]:
         """Create the objects of each case one after the other, and begin its record."""
         steps = {
             case: [_confined(own, case) for own in _in_case([*s.first, *s.late], case)]
@@ -128,6 +140,8 @@ class Recorder:
             if all(any(self._items({"kind": "Pod"}, own, _OF_WEB)) for own in steps):
                 break
             self._kubelets.settle(1)
+        if retries:
+            self._retry_pending_pods()
         self._settle_or_drop(steps, STILL_SECONDS)
         records = {}
         for case, items in steps.items():
@@ -199,7 +213,7 @@ class Recorder:
 
     def resources(self, cases: Mapping[str, Scenario]) -> list[Raw]:
         """Create each resource, and run the commands of a fix for one of its Pending pods."""
-        records = self._prepare(cases)
+        records = self._prepare(cases, retries=True)
         for record in records.values():
             found = fix_of(record)
             record["commands"] = [step.command for step in found[1].steps] if found else []
