@@ -132,7 +132,7 @@ ROWS = (
     *(
         Row(
             f"why-far-{name}",
-            f"`why` live with 100 ms for each round trip, beside none: 100 nodes{installed}",
+            f"`why` live with 100 ms for each round trip, compared with no delay: 100 nodes{installed}",
             f"kschedx why pending-1 --kubeconfig {name}.far",
             AtMost(more_seconds=1),
             beside=f"kschedx why pending-1 --kubeconfig {name}.near",
@@ -141,21 +141,21 @@ ROWS = (
     ),
     Row(
         "why-yaml",
-        f"`why` for one pod from YAML, beside JSON: {BUSY}",
+        f"`why` for one pod from YAML, compared with JSON: {BUSY}",
         "kschedx why pending-1 -f large-1000.yaml",
         AtMost(ratio=4, memory_ratio=2),
         beside="kschedx why pending-1 -f large-1000.json",
     ),
     Row(
         "why-described",
-        f"`why` for one pod from `kubectl describe`, beside JSON: {BUSY}",
+        f"`why` for one pod from `kubectl describe`, compared with JSON: {BUSY}",
         "kschedx why pending-2 -f described-1000.txt",
         AtMost(ratio=3),
         beside="kschedx why pending-2 -f large-1000.json",
     ),
     Row(
         "why-described-growth",
-        "`why` for one pod from `kubectl describe`: 5,000 nodes, beside 1,000",
+        "`why` for one pod from `kubectl describe`: 5,000 nodes, compared with 1,000",
         "kschedx why pending-2 -f described-5000.txt",
         AtMost(ratio=5),
         beside="kschedx why pending-2 -f described-1000.txt",
@@ -192,7 +192,7 @@ ROWS = (
     ),
     Row(
         "why-daemon",
-        f"`why` for one pod of a DaemonSet, beside an ordinary pod: {VARIED}",
+        f"`why` for one pod of a DaemonSet, compared with an ordinary pod: {VARIED}",
         "kschedx why agent-0 -f full.json --complete",
         AtMost(ratio=1.5),
         beside="kschedx why urgent -f full.json --complete",

@@ -94,8 +94,8 @@ def table(results: Results) -> str:
 def cells(row: Row, results: Results) -> tuple[str, ...]:
     result = results[row]
     limits = {name: limit for name, limit in asdict(row.at_most).items() if limit is not None}
-    at_most = ", ".join(TARGETS[name].format(limit) for name, limit in limits.items())
     if isinstance(result, str):
+        at_most = ", ".join(TARGETS[name].format(limit) for name, limit in limits.items())
         return row.work, "", "", "", f"not measured: {result}", at_most
     own, beside = result.own, result.beside
     figures = {"seconds": own.seconds, "megabytes": own.megabytes}
@@ -118,8 +118,10 @@ def cells(row: Row, results: Results) -> tuple[str, ...]:
     elif row.at_most.of_linear is not None and (linear := linear_seconds(row, results)):
         figures["of_linear"] = own.processor_seconds / linear
         compared = f"{figures['of_linear']:.2f} of linear"
-    if any(figures.get(name, 0) > limit for name, limit in limits.items()):
-        at_most += " (missed)"
+    at_most = ", ".join(
+        TARGETS[name].format(limit) + " (missed)" * (figures.get(name, 0) > limit)
+        for name, limit in limits.items()
+    )
     used = (f"{own.seconds:.2f}", f"{own.processor_seconds:.2f}", f"{own.megabytes:.0f} MB")
     return row.work, *used, compared, at_most
 
