@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from functools import cached_property
 from typing import Final
 
 from kschedx.answers.replay import AllReplays
@@ -13,7 +12,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.kueue import KueueWorkload
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.api.record import cached_property, replace
 from kschedx.api.selectors import Selector
 from kschedx.api.words import agree, join_names
 from kschedx.api.workloads.workload import Workload

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import cached_property, partial
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.unknown_fields import may_offer
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, join_names
 from kschedx.api.workloads.named_pods import with_copied_resources
 from kschedx.cluster.node_kinds import is_autopilot, is_one_computer

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import cached_property, partial
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -14,7 +14,7 @@ from kschedx.answers.unknown_fields import only_certain, within_known
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.node import Node
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.spread import ParallelMap, split_into_parts
 from kschedx.api.words import OnProgress, no_progress

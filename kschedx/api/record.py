@@ -1,10 +1,25 @@
-"""Record, the base class of kschedx's own immutable values."""
+"""Record, the base class of kschedx's own immutable values, and their cached properties."""
 
-from typing import dataclass_transform
+import functools
+import sys
+from typing import TYPE_CHECKING, dataclass_transform
 
 import msgspec
 from msgspec import field as field
 from msgspec.structs import replace as replace
+
+if TYPE_CHECKING or sys.version_info >= (3, 12):
+    from functools import cached_property as cached_property
+else:
+
+    class cached_property(functools.cached_property):  # noqa: N801 - it stands in for that name
+        """A cached property without the slow lock that Python 3.12 has removed."""
+
+        def __get__(self, instance: object, owner: type | None = None) -> object:
+            if instance is None:
+                return self
+            value = instance.__dict__[self.attrname] = self.func(instance)
+            return value
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))

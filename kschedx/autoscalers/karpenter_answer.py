@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import cached_property, partial
+from functools import partial
 from typing import Final
 
 from kschedx.api.karpenter import (
@@ -14,7 +14,7 @@ from kschedx.api.karpenter import (
 from kschedx.api.meta import Condition
 from kschedx.api.pod import Pod, PodCondition
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, milli, whole
-from kschedx.api.record import replace
+from kschedx.api.record import cached_property, replace
 from kschedx.api.selectors import IN
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.autoscalers.autoscaler import AddedNode, new_names

@@ -11,12 +11,12 @@ Differences: list attributes (off by default) have no value.
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from functools import cached_property, lru_cache, partial
+from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Final
 
 from kschedx.api.devices import Device as PublishedDevice
 from kschedx.api.devices import DeviceAttribute
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, cached_property, field
 from kschedx.cel.errors import (
     CompileError,
     EvaluationError,

@@ -1,9 +1,9 @@
 """What a view of a cluster computes once for all pods: groups of nodes, and the nominated pods."""
 
 from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
-from functools import cached_property
 from typing import TypeVar
 
+from kschedx.api.record import cached_property
 from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

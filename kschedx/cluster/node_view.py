@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable
-from functools import cached_property
 
 from kschedx.api.node import Node
 from kschedx.api.quantity import PODS, amount
+from kschedx.api.record import cached_property
 from kschedx.api.selectors import Selector
 from kschedx.cluster.accounting import Amounts
 from kschedx.cluster.affinity import AffinityTerms

@@ -1,11 +1,10 @@
 """An immutable view of a pod, with the derived values that scheduling rules read."""
 
 from collections.abc import Mapping
-from functools import cached_property
 from typing import Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.cluster.accounting import Accounting, Amounts, counted_requests, nonzero_requests
 from kschedx.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms
 from kschedx.cluster.host_ports import HostPort, host_ports_of

@@ -3,14 +3,13 @@
 import re
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from functools import cached_property
 from operator import add
 from typing import Final
 
 from kschedx.api.caching import cached_for_last
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.names import relative_name

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
 from operator import is_
 from typing import Any, Final, TypeVar
 
@@ -12,6 +11,7 @@ from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
+from kschedx.api.record import cached_property
 from kschedx.api.selectors import Selector
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms, required_anti_terms

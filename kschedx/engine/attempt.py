@@ -1,12 +1,11 @@
 """The result of one scheduling cycle for one pod: filter verdicts, scores and preemption."""
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from functools import cached_property
 from typing import Final
 
 from kschedx.api.label_syntax import join_errors
 from kschedx.api.published import published
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, cached_property, field
 from kschedx.api.words import join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.batch import Batch

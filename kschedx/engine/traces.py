@@ -18,12 +18,11 @@ from collections.abc import (
     Sequence,
     ValuesView,
 )
-from functools import cached_property
 from itertools import chain, count, islice
 from operator import itemgetter
 from typing import Any, TypeVar
 
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import FITS, NOT_CHECKED, Cause, Outcome
 from kschedx.engine.causes.room import InsufficientResource

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Sequence, Set
-from functools import cache, cached_property, partial
+from functools import cache, partial
 
 from kschedx.api.event import Event
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.words import few_names
 from kschedx.api.workloads.workload import Templated, Workload

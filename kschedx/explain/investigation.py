@@ -6,12 +6,12 @@ diagnosis's code or facts.
 """
 
 from collections.abc import Iterator
-from functools import cached_property, partial
+from functools import partial
 from itertools import pairwise
 from typing import Final, Literal
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import begin_sentence
 from kschedx.api.workloads.workload import Scalable, Workload
 from kschedx.cluster.names import object_name

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import cached_property, partial
+from functools import partial
 from itertools import islice
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, join_names
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.claims import claim_name

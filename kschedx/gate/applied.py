@@ -8,13 +8,12 @@ that starts from this state.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
 
 from kschedx.api.core import Namespace, ServiceAccount
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
 from kschedx.api.workloads.job import CronJob

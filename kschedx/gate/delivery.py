@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from functools import cached_property
 from typing import TYPE_CHECKING, Final, Self
 
 from kschedx.api.core import Namespace
@@ -11,7 +10,7 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
-from kschedx.api.record import Record, field, replace
+from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, StorageClass
 from kschedx.api.words import agree, join_names

@@ -1,10 +1,9 @@
 """Explains why a new pod gets no node, and finds fixes for it."""
 
 from collections.abc import Iterator, Sequence
-from functools import cached_property
 from typing import Final, Self
 
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import format_count
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

@@ -1,14 +1,13 @@
 """Replays Kueue for the workloads of the manifests: can their queues ever admit them?"""
 
 from collections.abc import Collection, Iterator, Sequence
-from functools import cached_property
 from typing import Final
 
 from kschedx.api import kueue as api
 from kschedx.api.kueue import QUEUE_LABEL, LocalQueue, PodSet
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Toleration
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import as_sentence
 from kschedx.api.workloads.workload import is_suspended
 from kschedx.cluster.ownership import Owner, is_one_per_node

@@ -1,11 +1,10 @@
 """The result of the simulation for the pods of new and scaled-up workloads."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from functools import cached_property
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, as_sentence, format_count, join_names
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.engine.causes.never_tried import SchedulerNotServed

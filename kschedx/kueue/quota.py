@@ -7,10 +7,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
-from functools import cache, cached_property
+from functools import cache
 
 from kschedx.api.kueue import ClusterQueueSpec, CohortSpec
 from kschedx.api.quantity import CPU, milli, nano, whole
+from kschedx.api.record import cached_property
 from kschedx.kueue.results import Slot, Usage
 
 Share = tuple[bool, float]

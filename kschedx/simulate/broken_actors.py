@@ -1,12 +1,13 @@
 """BrokenActors: the controllers, autoscalers and provisioners that the investigation finds at fault."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cache, cached_property
+from functools import cache
 from itertools import islice
 from typing import Final, NamedTuple
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import show
+from kschedx.api.record import cached_property
 from kschedx.api.release import Release
 from kschedx.api.workloads.workload import Rollable
 from kschedx.autoscalers.autoscaler import Autoscaler

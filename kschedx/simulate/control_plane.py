@@ -2,12 +2,12 @@
 
 import copy
 from collections.abc import Callable, Mapping
-from functools import cached_property, lru_cache
+from functools import lru_cache
 from types import MappingProxyType
 from typing import Final, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.api.release import Release
 from kschedx.autoscalers.autoscaler import Autoscaler
 from kschedx.cluster.accounting import Accounting

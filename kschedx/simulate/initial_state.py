@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from functools import cache, cached_property
+from functools import cache
 from typing import Final
 
 from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.cluster.attachments import Attached, find_attachments
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Calendar, Seconds, timestamps_of

@@ -1,10 +1,8 @@
 """LivePod: a pod object as the API server holds it during a simulation."""
 
-from functools import cached_property
-
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, ordinal

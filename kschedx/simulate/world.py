@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable
-from functools import cached_property, partial
+from functools import partial
 from typing import Any, ClassVar, Final
 
 from kschedx.api.devices import ResourceClaimTemplate
 from kschedx.api.meta import Object
 from kschedx.api.pod import FAILED, SUCCEEDED, Pod, PodCondition
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.attachments import holds_volumes

@@ -229,6 +229,11 @@ class InstanceTypeFilter:
 
     def __init__(self, machines: Sequence[ParsedInstanceType]) -> None:
         self._machines = machines
+        self._sold: dict[int, tuple[ParsedOffering, set[ParsedInstanceType]]] = {}
+        """One available offering of each zone and capacity type, and the types that have one."""
+        for machine in machines:
+            for own in (own for own in machine.offerings if own.available):
+                self._sold.setdefault(id(own.requirements), (own, set()))[1].add(machine)
         self._cache: dict[
             frozenset[KarpenterRequirement],
             tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]],
@@ -246,8 +251,8 @@ class InstanceTypeFilter:
         cached = self._cache.get(key)
         if cached is None:
             suit = (own for own in self._machines if are_compatible(own.requirements, requirements))
-            sold = (own for own in self._machines if own.has_offering(requirements))
-            cached = self._cache[key] = frozenset(suit), frozenset(sold)
+            sold = (types for own, types in self._sold.values() if own.is_compatible(requirements))
+            cached = self._cache[key] = frozenset(suit), frozenset().union(*sold)
         return cached
 
     def choose(

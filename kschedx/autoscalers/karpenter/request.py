@@ -6,12 +6,11 @@ Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/preferen
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import cached_property
 from typing import Final
 
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Affinity, Pod, PodAffinity, Toleration
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.autoscalers.karpenter.requirements import Requirements, of_pod
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 

@@ -4,14 +4,14 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import cached_property, partial
+from functools import partial
 from itertools import islice
 from typing import Final
 
 from kschedx.api.kueue import ClusterQueue, KueueWorkload, LocalQueue, ResourceFlavor
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.words import few_names
 from kschedx.cluster.clock import Calendar, format_duration

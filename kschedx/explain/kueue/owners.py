@@ -1,7 +1,6 @@
 """Links Kueue's Workloads to the jobs and pods that they stand for."""
 
 from collections.abc import Iterator, Sequence
-from functools import cached_property
 from typing import Final
 
 from kschedx.api import kueue as api
@@ -9,7 +8,7 @@ from kschedx.api.kueue import GROUP, MIN_PARALLELISM, QUEUE_LABEL, KueueWorkload
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Workload, is_suspended

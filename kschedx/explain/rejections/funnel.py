@@ -6,11 +6,11 @@ also full is counted under the labels.
 
 import enum
 from collections.abc import Container, Iterable, Mapping, Sequence
-from functools import cache, cached_property
+from functools import cache
 from itertools import chain
 from typing import Final, TypeVar
 
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.node_kinds import closed_control_plane
 from kschedx.cluster.views import ClusterView

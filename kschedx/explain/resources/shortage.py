@@ -1,12 +1,11 @@
 """The resources and pod slots that are short on the nodes that a pod could otherwise use."""
 
 from collections.abc import Iterable, Mapping
-from functools import cached_property
 from itertools import chain, filterfalse, starmap
 from typing import Final, Self
 
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt

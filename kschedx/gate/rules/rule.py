@@ -5,11 +5,10 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from collections.abc import Iterator, Mapping, Sequence
 from enum import IntEnum, auto
-from functools import cached_property
 from typing import TYPE_CHECKING, ClassVar
 
 from kschedx.api.kueue import QUEUE_LABEL, LocalQueue
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.gate.applied import Applied
 from kschedx.gate.delivery import UncheckedInput
 from kschedx.gate.findings import Finding, Severity

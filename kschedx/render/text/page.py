@@ -8,11 +8,10 @@ from __future__ import annotations
 import io
 import textwrap
 from collections.abc import Iterable, Sequence
-from functools import cached_property
 from typing import TYPE_CHECKING, Final
 
 from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.api.words import Paragraph, format_count
 from kschedx.reports.report import PodReport, Report
 

@@ -8,12 +8,12 @@ Differences: every potential node is tried; upstream stops at a random sample in
 import math
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime
-from functools import cached_property, lru_cache
+from functools import lru_cache
 from itertools import filterfalse
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
+from kschedx.api.record import cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.cluster.budgets import ParsedBudget, by_namespace

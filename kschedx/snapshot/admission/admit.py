@@ -11,7 +11,7 @@ comes from an API server and is not changed.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cached_property, partial
+from functools import partial
 from typing import Any, Final
 
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement, Object, StringMap
@@ -19,7 +19,7 @@ from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, UNSCHEDULABLE, Node, Taint
 from kschedx.api.pod import Container, Pod, PodAffinity, PodAffinityTerm, Toleration
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import Quantity, nano
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.api.selectors import IN, NOT_IN

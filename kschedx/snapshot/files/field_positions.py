@@ -10,13 +10,12 @@ import json
 import re
 from bisect import bisect_left, bisect_right
 from collections.abc import Iterable, Iterator, Mapping
-from functools import cached_property
 from typing import Final, NamedTuple
 
 import yaml
 
 from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.snapshot.files.field_path import FieldPath, ManifestField, Where
 from kschedx.snapshot.files.yaml_values import LOADER
 from kschedx.snapshot.snapshot import Source

@@ -7,7 +7,6 @@ resources are read, which snapshots do not need.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
 from typing import Any, Final
 
 import msgspec
@@ -22,7 +21,7 @@ from kschedx.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, field, replace
+from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.similar import meant_name
 from kschedx.api.volcano import VolcanoJob
 from kschedx.api.words import format_count, join_names, printable

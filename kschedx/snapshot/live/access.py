@@ -5,12 +5,11 @@ Upstream: client-go tools/clientcmd/merged_client_builder.go (v0.35.4).
 
 import os
 from contextlib import suppress
-from functools import cached_property
 from pathlib import Path
 from typing import Final
 
 from kschedx.api.errors import KschedxError
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.snapshot.live.client import Cluster
 from kschedx.snapshot.live.credentials import Login
 from kschedx.snapshot.live.kubeconfig import (

@@ -8,7 +8,6 @@ exceeded their binding timeout.
 
 from collections.abc import Iterable, Sequence
 from datetime import datetime
-from functools import cached_property
 from typing import Final
 
 from kschedx.api.devices import (
@@ -18,7 +17,7 @@ from kschedx.api.devices import (
 )
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, cached_property, field
 from kschedx.api.selectors import NodeSelectorTerm, NodeTerm, any_term, node_terms, show_node_term
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

@@ -8,7 +8,6 @@ the order of 1.36 for those versions too.
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
 
 from kschedx.api.devices import (
     Device,
@@ -18,7 +17,7 @@ from kschedx.api.devices import (
     ResourceSliceSpec,
 )
 from kschedx.api.quantity import nano
-from kschedx.api.record import Record, field, replace
+from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.selectors import any_term, node_terms
 from kschedx.cel.errors import EvaluationError
 from kschedx.cel.selector import (

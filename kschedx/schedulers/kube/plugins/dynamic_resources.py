@@ -8,11 +8,11 @@ Differences: claims of a PodGroup are not modelled.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from functools import cached_property
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
 
 from kschedx.api.devices import DeviceClass
 from kschedx.api.plugin_args import DynamicResourcesArgs, read_args, seconds, unusable_args
+from kschedx.api.record import cached_property
 from kschedx.api.release import Release
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

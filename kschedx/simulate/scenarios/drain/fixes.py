@@ -1,10 +1,9 @@
 """The search for fixes for a drain or node upgrade that gets stuck."""
 
 from collections.abc import Iterator, Sequence
-from functools import cached_property
 from typing import Final
 
-from kschedx.api.record import replace
+from kschedx.api.record import cached_property, replace
 from kschedx.api.words import few_names
 from kschedx.cluster.clock import format_duration
 from kschedx.engine.scheduler import Budget

@@ -4,13 +4,12 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Iterable, Sequence
-from functools import cached_property
 from typing import Final
 
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import amount, exact
-from kschedx.api.record import Record, field
+from kschedx.api.record import Record, cached_property, field
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.budgets import never_allows

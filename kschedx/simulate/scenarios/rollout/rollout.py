@@ -6,13 +6,13 @@ With the update strategy OnDelete, old pods are replaced only when someone delet
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import cached_property, partial
+from functools import partial
 from itertools import pairwise
 from typing import TypeGuard
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field, replace
+from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.words import few_names
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Rollable, Workload

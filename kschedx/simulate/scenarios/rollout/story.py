@@ -1,11 +1,10 @@
 """The text that summarizes a simulated rollout: what happens, why, and the key events."""
 
 from collections.abc import Iterator, Sequence
-from functools import cached_property
 from itertools import islice
 from typing import Final
 
-from kschedx.api.record import replace
+from kschedx.api.record import cached_property, replace
 from kschedx.api.words import agree, as_sentence, few_names, format_count
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.clock import format_duration

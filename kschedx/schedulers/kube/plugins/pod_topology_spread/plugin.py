@@ -11,13 +11,12 @@ from __future__ import annotations
 
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cached_property
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.api.label_syntax import reword_for_version
 from kschedx.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_args
 from kschedx.api.pod import TopologySpreadConstraint
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import SelectorError
 from kschedx.cluster.node_view import NodeView
