@@ -2,12 +2,15 @@
 
 import gc
 import os
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, Phase, is_hypothesis_test, settings
 
+from kschedx.cli import garbage_collection
+from kschedx.schedulers.kube import cycle
+from kschedx.schedulers.kube.profile import Profile
 from tests.questions import QUESTIONS
 from tests.render.schemas import checked
 
@@ -43,6 +46,25 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         kept = set(first.values())
         config.hook.pytest_deselected(items=[item for item in items if item not in kept])
         items[:] = first.values()
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _one_process_for_all_commands() -> Iterator[None]:
+    """Let thousands of commands run in one process without each paying for a start of its own.
+
+    A command keeps its snapshot until its process ends, and builds the scheduler's profiles anew.
+    """
+    build, profiles = cycle.build_profile, {}
+
+    def build_once(*arguments: object) -> Profile:
+        key = repr(arguments)
+        return profiles.get(key) or profiles.setdefault(key, build(*arguments))
+
+    gc.freeze()
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(garbage_collection, "resume_after_reading", lambda snapshot: None)
+        patch.setattr(cycle, "build_profile", build_once)
+        yield
 
 
 def _question_of(item: pytest.Item) -> tuple[bool, bool, str]:
