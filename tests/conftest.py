@@ -84,7 +84,7 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
 
 def pytest_configure(config: pytest.Config) -> None:
     """Laws use the same examples in every run unless --random-laws is given."""
-    gc.set_threshold(100_000)  # as a command does; the default costs a twentieth of the run
+    gc.set_threshold(3000, 30, 100)  # free young cycles soon, and seldom scan what is shared
     settings.register_profile("repeatable", derandomize=True, database=None, deadline=None)
     settings.register_profile("random", derandomize=False, print_blob=True, deadline=None)
     settings.load_profile("random" if config.getoption("--random-laws") else "repeatable")
