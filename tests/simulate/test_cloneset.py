@@ -237,6 +237,17 @@ def test_scale_in_takes_each_pod_from_the_fullest_node_or_zone(key, left):
     assert sorted(places(rollout).values()) == left
 
 
+def test_pending_pod_that_a_scale_in_deletes_is_not_the_first_thing_to_solve():
+    item, *pods = clone_set("1", "n1", "n2", "")
+    for each in pods[:2]:
+        each["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
+
+    report = upgrade(cluster(NODES, item, pods), "cloneset/web", replicas=2)
+
+    assert report.outcome.finding
+    assert not report.already_pending
+
+
 def test_pod_without_a_node_is_replaced_first():
     held = cluster(NODES, clone_set("3", "n1", "", "n2"))
     rollout = rolled(held, with_requests(workload(held, "web"), "", {"cpu": "1"}))
