@@ -119,9 +119,9 @@ def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
         return own.pod.pod.labels.get(GROUP_INDEX_LABEL, "") if is_watched else None
 
     def may_lead(own: QueuedPod) -> bool:
-        if entry.attempts == 1:
+        if entry.attempts == 1:  # a new pod has no back-off
             return own.attempts > 0 and own.pod.priority >= entry.pod.priority
-        return own.attempts > 0 or group_of(entry) is not None
+        return own.attempts > 0 or group_of(entry) is not None  # else see NEW_POD_OVERTAKES
 
     due, rivals = list(islice(world.queue.due(), MAX_RIVALS)), [entry]
     for own in due:

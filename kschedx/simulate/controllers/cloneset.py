@@ -2,8 +2,8 @@
 
 Upstream: openkruise/kruise pkg/controller/cloneset/sync (1.9).
 Differences: the gates CloneSetPartitionRollback and PreparingUpdateAsUpdate are off, as they are by
-default. With a priorityStrategy or scatterStrategy, any order of the pods counts as possible. With several
-spread rules, only the first pod of a scale-in is ranked exactly.
+default. With a priorityStrategy or scatterStrategy, any order of the pods counts as possible.
+With several spread rules, only the first pod of a scale-in is ranked exactly.
 """
 
 from collections import Counter
