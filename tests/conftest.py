@@ -65,6 +65,8 @@ def _one_process_for_all_commands() -> Iterator[None]:
         patch.setattr(garbage_collection, "resume_after_reading", lambda snapshot: None)
         patch.setattr(cycle, "build_profile", build_once)
         yield
+    gc.collect(1)
+    gc.freeze()  # pytest would scan all shared answers five times before it exits
 
 
 def _question_of(item: pytest.Item) -> tuple[bool, bool, str]:

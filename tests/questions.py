@@ -4,7 +4,7 @@ import contextlib
 import io
 import tomllib
 from collections.abc import Iterator, Sequence
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, NamedTuple
 from unittest import mock
@@ -80,4 +80,4 @@ def _read_files(sources: Sequence[str], *, on_read: OnRead, **options: Any) -> S
     return read_files(sources, on_read=on_read, **options)
 
 
-_read_fixtures = cache(read_files)
+_read_fixtures = lru_cache(maxsize=8)(read_files)
