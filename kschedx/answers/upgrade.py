@@ -222,7 +222,6 @@ def simulate_upgrade(
     if report.under_way and worst.undo is not None:
         fixes = with_rollback(fixes, stuck)
     waiting = (pod.key for pod in pods_of(snapshot, old) if pod.key in stuck.cluster.waiting)
-    lacks_node = any(not live.node for live in simulated.not_ready)
     comparable = options.policies and scheduler is setup.scheduler and not simulated.doubted_pods
     compared = compare_policies(stuck, report.outcome) if comparable else ()
     return replace(
@@ -230,7 +229,9 @@ def simulate_upgrade(
         searched=True,
         warnings=(*report.warnings, *filter(None, [fixes.limit_sentence])),
         suspects=_suspects(stuck),
-        already_pending=min(waiting, default="") if lacks_node else "",
+        already_pending=""
+        if all(p.node for p in simulated.not_ready)
+        else min(waiting, default=""),
         policies=compared,
         fixes=fixes.items,
         with_fixes=fixes.runs,
