@@ -11,7 +11,7 @@ from tests.questions import FIXTURES
 _LINES = gzip.decompress((FIXTURES / "conformance/workloads.jsonl.gz").read_bytes())
 _RECORDS = {own["id"]: own for own in map(json.loads, _LINES.splitlines())}
 _SLOW_SCHEDULER = "lws-k-29"
-"""Its scheduler tried no waiting pod for seconds, while several new ones were created."""
+"""Its creation times suggest that the scheduler was seconds behind. The record has no log."""
 
 
 @pytest.mark.parametrize("name", [own for own in _RECORDS if own != _SLOW_SCHEDULER])
