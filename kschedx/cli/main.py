@@ -109,7 +109,8 @@ def _help(command: Callable[..., int | None]) -> str:
 def group_for(arguments: Sequence[str]) -> Any:
     """Return the program with the subcommand that the first argument names, or else with all."""
     if COMPLETE_VARIABLE in os.environ:
-        return _group(app, COMMANDS, only_listed=False)
+        typed = os.environ.get("_TYPER_COMPLETE_ARGS") or os.environ.get("COMP_WORDS", "")
+        arguments = typed.split()[1:]
     called = tuple(name for name in COMMANDS if name in arguments[:1]) or COMMANDS
     return _group(app, called, only_listed=list(arguments) in ([], ["-h"], ["--help"]))
 
