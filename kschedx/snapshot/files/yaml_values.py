@@ -160,15 +160,13 @@ def parse_fragment(text: str, max_depth: int) -> Any:
 class _Collection:
     """A mapping or list that is being read."""
 
-    __slots__ = ("anchor", "key", "merging", "size", "value")
+    __slots__ = ("anchor", "key", "size", "value")
 
     def __init__(self, value: dict[str, Any] | list[Any], anchor: str | None) -> None:
         self.value = value
         self.anchor = anchor
         self.key: str | None = None
-        """The key whose value comes next."""
-        self.merging = False
-        """Whether the next value belongs to the merge key "<<"."""
+        """The key whose value comes next; None for the merge key "<<"."""
         self.size = 1
         """Number of values in the collection, with aliases expanded."""
 
@@ -184,6 +182,8 @@ class _Reader:
         self.max_depth = MAX_DEPTH
         self.max_aliased = MAX_ALIASED
         self._open: list[_Collection] = []
+        self._at_key = False
+        """Whether a key of a mapping comes next."""
         self._anchors: dict[str, tuple[Any, int] | None] = {}
         """Value and size of each YAML anchor; None while its collection is still being read."""
         self._aliased = 0
@@ -194,7 +194,7 @@ class _Reader:
     def documents(self) -> Iterator[YamlDocument]:
         """Yield the documents of the text. Raises KschedxError."""
         try:
-            for event in yaml.parse(self._text, Loader=LOADER):
+            for event in iter(LOADER(self._text).get_event, None):
                 self.take(event)
                 if isinstance(event, yaml.DocumentEndEvent):
                     yield YamlDocument(self._root, self._line, self._places)
@@ -208,17 +208,10 @@ class _Reader:
         elif isinstance(event, yaml.CollectionStartEvent):
             self._start(event)
         elif isinstance(event, yaml.CollectionEndEvent):
-            closed = self._open.pop()
+            closed, self._at_key = self._open.pop(), False
             self._put(closed.value, closed.size, event, closed.anchor)
         elif isinstance(event, yaml.AliasEvent):
             self._alias(event)
-
-    @property
-    def _at_key(self) -> bool:
-        if not self._open:
-            return False
-        parent = self._open[-1]
-        return isinstance(parent.value, dict) and parent.key is None and not parent.merging
 
     def _start(self, event: yaml.CollectionStartEvent) -> None:
         if self._at_key:
@@ -234,6 +227,7 @@ class _Reader:
             mark = event.start_mark
             self._places[id(value)] = (_line(event), mark.column + 1 if mark is not None else 1)
         self._open.append(_Collection(value, event.anchor))
+        self._at_key = isinstance(value, dict)
 
     def _scalar(self, event: yaml.ScalarEvent) -> None:
         if not self._open:
@@ -244,10 +238,10 @@ class _Reader:
         if isinstance(value, float) and not math.isfinite(value):
             raise self._error(event, f"{text} is not a valid number in JSON")
         if self._at_key and text == "<<" and (unquoted or event.tag == f"{_TAG}merge"):
-            self._open[-1].merging = True
+            self._open[-1].key, self._at_key = None, False
             return
         kept: Scalar | Written = value
-        if unquoted and self._as_written and isinstance(value, int | float):
+        if unquoted and self._as_written and not isinstance(value, str) and value is not None:
             if self._at_key:
                 kept = text
             elif usual_text(value) != text:
@@ -294,20 +288,23 @@ class _Reader:
         if not self._open:
             self._root = value
             return
-        if self._at_key:
-            self._open[-1].key = self._key(value, event)
-            return
         parent = self._open[-1]
+        if self._at_key:
+            parent.key, self._at_key = self._key(value, event), False
+            return
         parent.size += size
         if isinstance(parent.value, list):
             parent.value.append(value)
-        elif parent.merging:
+            return
+        if parent.key is None:
             self._merge(parent.value, value, event)
-        elif parent.key is not None:
+        else:
             parent.value[parent.key] = value
-        parent.key, parent.merging = None, False
+        self._at_key = True
 
     def _key(self, value: Any, event: yaml.Event) -> str:
+        if isinstance(value, str) and self._as_written and not self._unique_keys:
+            return value
         if isinstance(event, yaml.ScalarEvent) and event.implicit[0] and not self._as_written:
             value = BOOLEAN_WORDS.get(event.value, value)
         if value is None or isinstance(value, dict | list):
