@@ -1,4 +1,4 @@
-"""A cache for an index of a snapshot's objects, which modified copies of the snapshot share."""
+"""A cache for what is derived from a large value, such as an index of a snapshot's objects."""
 
 from __future__ import annotations
 

@@ -314,7 +314,7 @@ def with_groups(command: Callable[..., Result]) -> Callable[..., Result]:
 
 
 def _is_group(annotation: Any) -> bool:
-    return hasattr(annotation, "_fields")
+    return isinstance(annotation, type) and issubclass(annotation, tuple)
 
 
 def _take_group(group: Any, options: dict[str, Any]) -> Any:

@@ -194,7 +194,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         """Make the present templates the revision of updated pods; return whether that changes it."""
         templates, known = (item.template_at(0), item.template_at(1)), self._versions.items()
         same = (key for key, own in known if (own.template_at(0), own.template_at(1)) == templates)
-        before, self._update = self._update, next(same, "".join(map(template_hash, templates)))
+        before, found = self._update, next(same, None)
+        self._update = "".join(map(template_hash, templates)) if found is None else found
         self._versions[self._update] = item
         return self._update != before
 

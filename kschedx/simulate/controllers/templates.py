@@ -6,6 +6,7 @@ Differences: hashes and generated names differ from upstream's.
 
 from collections.abc import Mapping
 
+from kschedx.api.caching import cached_for_last
 from kschedx.api.change import fingerprint
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodStatus, PodTemplate
@@ -14,6 +15,7 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.kinds import BY_TYPE
 
 
+@cached_for_last
 def template_hash(template: PodTemplate) -> str:
     """Return a hash of ten characters that identifies the template."""
     return fingerprint(template)

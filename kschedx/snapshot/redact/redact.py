@@ -50,7 +50,7 @@ from kschedx.snapshot.snapshot import (
     key_of,
 )
 
-_STRING: Final = lazy_compile(rb'"((?:[^"\\]|\\.)*)"')
+_STRING: Final = lazy_compile(rb'"([^"\\]*(?:\\.[^"\\]*)*)"')
 _STORAGE_QUOTA: Final = ".storageclass.storage.k8s.io/"
 _DEVICE_CLASS: Final = "deviceclass.resource.kubernetes.io/"
 _NATIVE: Final = "kubernetes.io/"
