@@ -18,6 +18,8 @@ EXAMPLE ?= example:volumes
 TRY ?= why shop/db-1 -f $(EXAMPLE)
 
 export PIP_DISABLE_PIP_VERSION_CHECK = 1
+# Many tests start the command anew: compile it only once.
+unexport PYTHONDONTWRITEBYTECODE
 
 # A stamp per interpreter: another PYTHON makes the environment anew.
 made := $(VENV)/.made-by-$(subst /,_,$(PYTHON))

@@ -71,7 +71,7 @@ def _one_process_for_all_commands() -> Iterator[None]:
 
 def _question_of(item: pytest.Item) -> tuple[bool, bool, str]:
     """Return whether a test shares answers, whether it asks no single question, and its question."""
-    if not hasattr(item.module, "answer_to"):
+    if vars(item.module).keys().isdisjoint(("answer_to", "read_once")):
         return False, True, ""
     name = item.callspec.params.get("name") if hasattr(item, "callspec") else None
     question = next((own for own in (name, f"reports/{name}") if own in QUESTIONS), "")

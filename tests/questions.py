@@ -9,9 +9,10 @@ from pathlib import Path
 from typing import Any, NamedTuple
 from unittest import mock
 
+from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.main import run
+from kschedx.reports.why import WhyReport
 from kschedx.snapshot.files.load import read_files
-from kschedx.snapshot.files.sources import OnRead
 from kschedx.snapshot.snapshot import Snapshot
 from tests.cases.clusters import cluster_file
 from tests.cases.expected import EXPECTED
@@ -63,21 +64,45 @@ QUESTIONS = dict(_questions())
 @cache
 def answer_to(name: str, *options: str) -> Answer:
     """Return the answer to one of QUESTIONS. All tests that patch nothing share it."""
-    with shared_reading():
+    with shared_work(name):
         return ask(*QUESTIONS[name], *options)
 
 
 @contextlib.contextmanager
-def shared_reading() -> Iterator[None]:
-    """Let commands share what they read from a fixture. A snapshot never changes."""
-    with mock.patch("kschedx.snapshot.files.load.read_files", _read_files):
+def shared_work(name: str) -> Iterator[None]:
+    """Let commands about one of QUESTIONS share its snapshot, and the reports of `why` on it.
+
+    They may differ only in the search for fixes, and in how text or JSON is written.
+    """
+
+    def why_once(snapshot: Snapshot, question: WhyQuestion, *others: Any) -> WhyReport:
+        reports, key = _reports_about(name), (question.with_fixes, question.all_fixes)
+        if key not in reports:
+            reports[key] = why(snapshot, question, *others)
+        return reports[key]
+
+    with shared_reading(), mock.patch("kschedx.answers.why.why", why_once):
         yield
 
 
-def _read_files(sources: Sequence[str], *, on_read: OnRead, **options: Any) -> Snapshot:
-    if all(Path(source).is_relative_to(FIXTURES) for source in sources):
-        return _read_fixtures(tuple(sources), **options)
-    return read_files(sources, on_read=on_read, **options)
+@lru_cache(maxsize=8)
+def _reports_about(name: str) -> dict[tuple[bool, bool], WhyReport]:
+    return {}
+
+
+@contextlib.contextmanager
+def shared_reading() -> Iterator[None]:
+    """Let commands share what they read from fixtures and examples. A snapshot never changes."""
+    with mock.patch("kschedx.snapshot.files.load.read_files", read_once):
+        yield
+
+
+def read_once(sources: Sequence[str], *, complete: bool = False, **options: Any) -> Snapshot:
+    """Return what `read_files` returns, without reading a fixture or an example again."""
+    is_fixed = all(own.startswith((str(FIXTURES), "example:")) for own in sources)
+    if is_fixed and "added_to" not in options:
+        return _read_fixtures(tuple(sources), complete=complete)
+    return read_files(sources, complete=complete, **options)
 
 
 _read_fixtures = lru_cache(maxsize=8)(read_files)

@@ -25,13 +25,13 @@ from kschedx.simulate.scenarios.rollout.change import (
     default_change,
     rollables,
 )
+from kschedx.snapshot.files.load import apply_server_defaults
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.files.yaml_values import read_value
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Snapshot
 from tests.gate.sets import document, manifests
-from tests.loading import load
-from tests.questions import QUESTIONS
+from tests.questions import QUESTIONS, read_once
 
 _HAS_WORKLOAD = re.compile(r"""kind"?: "?(Deployment|StatefulSet|DaemonSet|Rollout|CloneSet)""")
 CLUSTERS = {
@@ -93,8 +93,9 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
 
 @pytest.mark.parametrize("name", CLUSTERS)
 def test_no_command_passes_a_workload_in_silence_that_cannot_run(name: str) -> None:
-    snapshot = load([CLUSTERS[name]], complete=True, release=lambda own: set_up(stated=own).server)
-    setup = set_up(stated=snapshot.version)
+    written = read_once([CLUSTERS[name]], complete=True)
+    setup = set_up(stated=written.version)
+    snapshot = apply_server_defaults(written, setup.server)
     failing = [own for own in rollables(snapshot) if _cannot_run(own, snapshot, setup)]
 
     silent = [

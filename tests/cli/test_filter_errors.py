@@ -16,6 +16,7 @@ from kschedx.engine.plugin import CycleError
 from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources
 from kschedx.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
 from tests.cli.test_watch import NOW
+from tests.questions import shared_reading
 
 HOSTILE = Path(__file__).parents[1] / "fixtures" / "hostile"
 VIEWS = [
@@ -33,6 +34,7 @@ VIEWS = [
 ]
 
 
+@shared_reading()
 def failures(file: str, pod: str, node: str, views: Iterable[str] = VIEWS) -> list[str]:
     lines = (view.replace("POD", pod).replace("NODE", node) for view in views)
     failed = [line for line in lines if run([*line.split(), "-q", "-f", file]) == 4]

@@ -156,7 +156,8 @@ def test_every_command_is_built_from_arguments() -> None:
     """kschedx.fixes.commands quotes them; a command with a name in it must not be glued together."""
     glued = []
     for path in Path(kschedx.__file__).parent.rglob("*.py"):
-        for found in ast.walk(ast.parse(path.read_text())):
+        text = path.read_text()
+        for found in ast.walk(ast.parse(text)) if COMMAND.search(text) else ():
             if isinstance(found, ast.JoinedStr) and isinstance(found.values[0], ast.Constant):
                 start = str(found.values[0].value)
                 if COMMAND.match(start) and len(found.values) > 1:

@@ -1,11 +1,11 @@
 """Every recorded case gets the verdict that the real kube-scheduler gave it."""
 
 import gzip
-import json
 from collections import Counter
 from pathlib import Path
 from typing import Final
 
+import msgspec
 import pytest
 
 from tests.judges.kube_scheduler.compare import Object, differences, lines
@@ -65,7 +65,7 @@ def test_replayed_verdicts_equal_the_recorded(version: str, family: str) -> None
 
 def _report(line: bytes, want: Object, got: Object, version: str) -> str:
     """What differs in one case, or nothing."""
-    case = json.loads(line)
+    case = msgspec.json.decode(line)
     assert want["id"] == case["id"] == got["id"]
     allocations = int(version.partition(".")[2]) >= FIXED_CHOICE
     found = [

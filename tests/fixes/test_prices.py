@@ -15,7 +15,7 @@ from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.prices import restart_of
 from tests.builders import cluster, node, pod
-from tests.questions import QUESTIONS, answer_to, ask
+from tests.questions import QUESTIONS, answer_to
 
 
 def controlled_by(kind: str) -> dict:
@@ -100,4 +100,4 @@ def test_screen_has_the_price_and_the_commands_of_each_fix(name: str) -> None:
             for command in filter(None, (step["prerequisite"], step["command"], step["confirm"])):
                 if command not in lines:
                     assert "Print the command for a fix" in screen
-                    assert command in ask(*question, "--fix", number).out.splitlines()
+                    assert command in answer_to(name, "--fix", number).out.splitlines()

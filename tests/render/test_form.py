@@ -10,7 +10,7 @@ import pytest
 
 from kschedx.cli.main import run
 from tests.form import MAX_MEDIAN_LINES, form_faults, too_wide
-from tests.questions import QUESTIONS, answer_to, shared_reading
+from tests.questions import QUESTIONS, answer_to, shared_work
 
 NARROW = 80
 
@@ -40,7 +40,7 @@ def test_narrow_terminal_without_utf8_or_colour_shows_the_same_words(name, monke
     monkeypatch.setenv("COLUMNS", str(NARROW))
     monkeypatch.setenv("NO_COLOR", "1")
     terminal = AsciiTerminal(io.BytesIO(), encoding="ascii")
-    with shared_reading(), contextlib.redirect_stdout(terminal):
+    with shared_work(name), contextlib.redirect_stdout(terminal):
         run(QUESTIONS[name])
     terminal.seek(0)
     narrow = terminal.read()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import cache
 from typing import Any
 
 import pytest
@@ -67,6 +68,7 @@ def nothing(*_: Any) -> Raw:
     return {}
 
 
+@cache
 def shapes(*makers: Any) -> st.SearchStrategy[Raw]:
     return st.builds(
         lambda make, *about: make(*about),

@@ -15,8 +15,16 @@ import pytest
 import kschedx
 from tests.simulate.clusters import node, pod
 
+ROOT = Path(__file__).parents[2]
 TOY = Path(__file__).parent / "toy"
 API_VERSION = "apps.example.com/v1"
+SERVER = """
+import json, sys
+from tests.questions import ask
+
+for line in sys.stdin:
+    print(json.dumps(ask(*line.split())), flush=True)
+"""
 NO_CONTROLLER = "the controller of ToySet is not simulated"
 
 
@@ -63,32 +71,37 @@ def cluster(cpu, *nodes):
     return [node("n1", "4"), node("n2", "4"), toy_set(len(pods), cpu), *pods]
 
 
+def serve(folder):
+    """Yield a function that runs a command of the copy in this folder. One process runs them all."""
+    with subprocess.Popen(
+        [sys.executable, "-c", SERVER],
+        cwd=folder,
+        env={**os.environ, "PYTHONPATH": os.pathsep.join((str(folder), str(ROOT)))},
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+    ) as process:
+
+        def ask(command, objects, manifest=None):
+            listed = {"apiVersion": "v1", "kind": "List", "items": objects}
+            (folder / "cluster.json").write_text(json.dumps(listed))
+            (folder / "manifest.json").write_text(json.dumps(manifest))
+            print(command, "-f cluster.json --complete -q -o json", file=process.stdin, flush=True)
+            code, out, err = json.loads(process.stdout.readline())
+            assert err == ""
+            return code, json.loads(out)
+
+        yield ask
+
+
 @pytest.fixture(scope="module")
 def complete(tmp_path_factory):
-    return package_with_toy(tmp_path_factory.mktemp("complete"), controller=True)
+    yield from serve(package_with_toy(tmp_path_factory.mktemp("complete"), controller=True))
 
 
 @pytest.fixture(scope="module")
 def half_added(tmp_path_factory):
-    return package_with_toy(tmp_path_factory.mktemp("half-added"), controller=False)
-
-
-def ask(folder, command, objects, manifest=None):
-    """Runs the copy in this folder, and returns its exit code and its JSON."""
-    listed = {"apiVersion": "v1", "kind": "List", "items": objects}
-    (folder / "cluster.json").write_text(json.dumps(listed))
-    (folder / "manifest.json").write_text(json.dumps(manifest))
-    arguments = [*command.split(), "-f", "cluster.json", "--complete", "-q", "-o", "json"]
-    done = subprocess.run(
-        [sys.executable, "-m", "kschedx", *arguments],
-        cwd=folder,
-        env={**os.environ, "PYTHONPATH": str(folder)},
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert done.stderr == ""
-    return done.returncode, json.loads(done.stdout)
+    yield from serve(package_with_toy(tmp_path_factory.mktemp("half-added"), controller=False))
 
 
 def findings(report):
@@ -96,7 +109,7 @@ def findings(report):
 
 
 def test_why_explains_the_pods_and_patches_the_template(complete):
-    _, report = ask(complete, "why toyset/web", cluster("5", ""))
+    _, report = complete("why toyset/web", cluster("5", ""))
 
     assert (report["workload"]["kind"], report["workload"]["pending"]) == ("ToySet", 1)
     (explanation,) = report["explanations"]
@@ -115,43 +128,38 @@ CHECKS = {
 
 @pytest.mark.parametrize(("manifest", "rules"), CHECKS.values(), ids=CHECKS)
 def test_check_simulates_the_kind(complete, manifest, rules):
-    status, report = ask(complete, "check manifest.json", cluster("1", "n1", "n2"), manifest)
+    status, report = complete("check manifest.json", cluster("1", "n1", "n2"), manifest)
 
     assert (status, [rule for rule, _ in findings(report)]) == (1 if rules else 0, rules)
 
 
 @pytest.mark.parametrize(("cpu", "outcome"), [("1", "completes"), ("3", "deadlock")])
 def test_simulate_upgrade_rolls_out_the_kind(complete, cpu, outcome):
-    _, report = ask(complete, "simulate-upgrade toyset/web", cluster(cpu, "n1", "n2"))
+    _, report = complete("simulate-upgrade toyset/web", cluster(cpu, "n1", "n2"))
 
     assert (report["outcome"], report["strategy"]) == (outcome, "one more pod at a time")
 
 
 @pytest.mark.parametrize(("cpu", "ready"), [("1", 2), ("3", 1)])
 def test_simulate_drain_recreates_pods_of_the_kind(complete, cpu, ready):
-    _, report = ask(complete, "simulate-drain n1", cluster(cpu, "n1", "n2"))
+    _, report = complete("simulate-drain n1", cluster(cpu, "n1", "n2"))
 
     (workload,) = report["worst"]["workloads"]
     assert (workload["before"], workload["after"], workload["recreated"]) == (2, ready, True)
 
 
 def test_snapshot_keeps_the_kind(complete):
-    listed = {"apiVersion": "v1", "kind": "List", "items": cluster("1", "n1")}
-    saved = subprocess.check_output(
-        [sys.executable, "-m", "kschedx", "snapshot", "-", "-q", "--redact", "-f", "-"],
-        input=json.dumps(listed).encode(),
-        cwd=complete,
-        env={**os.environ, "PYTHONPATH": str(complete)},
-    )
+    status, saved = complete("snapshot - --redact", cluster("1", "n1"))
 
-    (item,) = (item for item in json.loads(saved)["items"] if item["kind"] == "ToySet")
+    (item,) = (item for item in saved["items"] if item["kind"] == "ToySet")
+    assert status == 0
     assert (item["apiVersion"], item["spec"]["replicas"]) == (API_VERSION, 1)
 
 
 @pytest.mark.parametrize("manifest", [case[0] for case in CHECKS.values()], ids=CHECKS)
 def test_check_without_a_controller_is_not_checked(half_added, manifest):
     command = "check manifest.json --fail-on not-checked"
-    status, report = ask(half_added, command, cluster("1", "n1", "n2"), manifest)
+    status, report = half_added(command, cluster("1", "n1", "n2"), manifest)
 
     message = (
         f"ToySet default/{report['checked'][0]['object']['name']} is not checked: {NO_CONTROLLER}"
@@ -161,13 +169,13 @@ def test_check_without_a_controller_is_not_checked(half_added, manifest):
 
 @pytest.mark.parametrize("command", ["simulate-upgrade toyset/web", "simulate-drain n1"])
 def test_simulation_without_a_controller_is_not_checked(half_added, command):
-    _, report = ask(half_added, command, cluster("1", "n1", "n2"))
+    _, report = half_added(command, cluster("1", "n1", "n2"))
 
     assert report["outcome"] == "not-checked"
     assert NO_CONTROLLER in json.dumps(report["worst"])
 
 
 def test_rollout_without_a_controller_is_not_proved_from_spare_capacity(half_added):
-    _, report = ask(half_added, "simulate-upgrade --all", cluster("1", "n1", "n2"))
+    _, report = half_added("simulate-upgrade --all", cluster("1", "n1", "n2"))
 
     assert [rollout["outcome"] for rollout in report["rollouts"]] == ["not-checked"]

@@ -5,6 +5,8 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import Any
 
+import msgspec
+
 from tests.questions import ask
 
 Raw = dict[str, Any]
@@ -322,7 +324,7 @@ def save(folder: Path, items: Iterable[Raw], annotations: Raw | None = None) -> 
     metadata = {"annotations": {TAKEN_AT: NOW} if annotations is None else annotations}
     path = folder / "cluster.json"
     whole = {"apiVersion": "v1", "kind": "List", "metadata": metadata, "items": list(items)}
-    path.write_text(json.dumps(whole, default=str))
+    path.write_bytes(msgspec.json.encode(whole))
     return str(path)
 
 

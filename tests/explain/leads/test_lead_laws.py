@@ -10,8 +10,8 @@ from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
 import pytest
-import yaml
 
+from kschedx.snapshot.files.yaml_values import documents
 from tests.explain.leads import incidents
 from tests.explain.leads.incidents import TAKEN_AT, Raw, all_leads, diagnoses, event, program
 from tests.form import flat
@@ -40,18 +40,12 @@ class Case(NamedTuple):
         return self._replace(items=[*self.items, *items])
 
 
-class _Loader(yaml.CSafeLoader):
-    """A loader that leaves timestamps as they are written."""
-
-
-_Loader.add_constructor("tag:yaml.org,2002:timestamp", _Loader.construct_yaml_str)
-
-
 def read(question: tuple[str, ...], file: Path) -> Case:
     text = file.read_text()
-    documents = [json.loads(text)] if file.suffix == ".json" else [*yaml.load_all(text, _Loader)]
-    items = [item for own in documents if own for item in own.get("items", [own])]
-    header = documents[0].get("metadata", {}) if "items" in (documents[0] or {}) else {}
+    is_json = file.suffix == ".json"
+    values = [json.loads(text)] if is_json else [own.value for own in documents(text, file.name)]
+    items = [item for own in values if own for item in own.get("items", [own])]
+    header = values[0].get("metadata", {}) if "items" in (values[0] or {}) else {}
     return Case(question, items, header.get("annotations", {}))
 
 

@@ -53,9 +53,10 @@ def _pods(record: Raw, items: Iterable[Raw]) -> list[Pod]:
 def wrong_outcome(record: Raw, *, completed: bool) -> str:
     """Compare the real end with the few orders that decide the outcome of `simulate-upgrade`."""
     rollout = rollout_of(record, record["version"], record["gates"])
-    explored = explore(rollout.simulate, rollout.control_plane.decisions)
-    if completed in (explored.worst.complete, explored.best.complete):
-        return ""
+    for order in ("worst", "both"):  # the first order is always one of the two that are reported
+        explored = explore(rollout.simulate, rollout.control_plane.decisions, order)
+        if completed in (explored.worst.complete, explored.best.complete):
+            return ""
     return f"the answer is not at-risk, and wrong: completed is {completed}"
 
 

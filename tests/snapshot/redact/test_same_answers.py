@@ -75,7 +75,7 @@ def explanations(*question: str) -> list[dict]:
 def test_redaction_keeps_the_answer(name: str, tmp_path: Path) -> None:
     source = QUESTIONS[name][-2:] + tuple({"--complete"} & set(QUESTIONS[name]))
     plain, redacted = tmp_path / "plain.json", tmp_path / "redacted.json"
-    assert ask("snapshot", str(plain), *source).code == 0
+    assert ask("snapshot", str(plain), *source, "-o", "json").code == 0
     assert ask("snapshot", str(redacted), *source, "--redact").code == 0
     pseudonyms = dict(zip(pods_in(plain), pods_in(redacted), strict=True))
 
