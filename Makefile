@@ -103,6 +103,6 @@ $(VENV)/.installed: $(made) $(packaging)
 
 $(VENV)/.installed-dev: $(made) $(packaging)
 	@echo 'installing kschedx and its development tools into $(VENV) ...'
-	@$(VENV)/bin/python -m pip install --quiet --require-hashes -r requirements-dev.txt
+	@$(VENV)/bin/python -m pip install --quiet --no-compile --require-hashes -r requirements-dev.txt
 	@$(VENV)/bin/python -m pip install --quiet --no-deps --no-build-isolation --editable .
 	@touch $@ $(VENV)/.installed

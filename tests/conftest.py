@@ -2,11 +2,12 @@
 
 import gc
 import os
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Generator, Iterator
 from pathlib import Path
 
 import pytest
 from hypothesis import HealthCheck, Phase, is_hypothesis_test, settings
+from hypothesis.internal.conjecture import providers
 
 from kschedx.cli import garbage_collection
 from kschedx.schedulers.kube import cycle
@@ -29,6 +30,17 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     return (config.getoption("--quick") and any(map(collection_path.match, NOT_QUICK))) or None
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection() -> Generator[None, object, object]:
+    """Keep the garbage collector away from the modules and tests, which live until the end."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.enable()
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
@@ -60,7 +72,6 @@ def _one_process_for_all_commands() -> Iterator[None]:
         key = repr(arguments)
         return profiles.get(key) or profiles.setdefault(key, build(*arguments))
 
-    gc.freeze()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(garbage_collection, "resume_after_reading", lambda snapshot: None)
         patch.setattr(cycle, "build_profile", build_once)
@@ -90,6 +101,9 @@ def pytest_configure(config: pytest.Config) -> None:
     settings.register_profile("repeatable", derandomize=True, database=None, deadline=None)
     settings.register_profile("random", derandomize=False, print_blob=True, deadline=None)
     settings.load_profile("random" if config.getoption("--random-laws") else "repeatable")
+    if not config.getoption("--random-laws"):
+        # Hypothesis draws constants of the modules that are loaded, and so depends on earlier tests.
+        pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
 
 
 def costly_law(*, examples: int, random_examples: int) -> settings:
