@@ -14,11 +14,8 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.kinds import BY_TYPE
 
-
-@cached_for_last
-def template_hash(template: PodTemplate) -> str:
-    """Return a hash of ten characters that identifies the template."""
-    return fingerprint(template)
+template_hash = cached_for_last(fingerprint)
+"""Returns a hash of ten characters that identifies a template. Controllers ask at every sync."""
 
 
 def pod_suffix(serial: int) -> str:
