@@ -3,6 +3,7 @@
 import ast
 import re
 from collections import Counter
+from collections.abc import Iterator
 from functools import cache
 from graphlib import TopologicalSorter
 from pathlib import Path
@@ -49,10 +50,18 @@ class Outline(NamedTuple):
     """Every `code = "..."` of a class."""
 
 
+def statements(node: ast.AST) -> Iterator[ast.AST]:
+    """Yield what `ast.walk` yields, but without the expressions, which are most of a tree."""
+    for block in ("body", "orelse", "handlers", "finalbody", "cases"):
+        for statement in getattr(node, block, ()):
+            yield statement
+            yield from statements(statement)
+
+
 @cache
 def outline(path: Path) -> Outline:
     tree = ast.parse(path.read_text())
-    nodes = list(ast.walk(tree))
+    nodes = list(statements(tree))
     imports = [
         (node.module, alias.name)
         for node in nodes
