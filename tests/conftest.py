@@ -11,6 +11,7 @@ from hypothesis import HealthCheck, Phase, is_hypothesis_test, settings
 from hypothesis.internal.conjecture import providers
 
 from kschedx.cli import garbage_collection
+from kschedx.cli.subcommand import Subcommand
 from kschedx.schedulers.kube import cycle
 from kschedx.schedulers.kube.profile import Profile
 from tests.questions import QUESTIONS
@@ -75,7 +76,8 @@ def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> 
 def _one_process_for_all_commands() -> Iterator[None]:
     """Let thousands of commands run in one process without each paying for a start of its own.
 
-    A command keeps its snapshot until its process ends, and builds the scheduler's profiles anew.
+    A command keeps its snapshot until its process ends, and builds its parser and the scheduler's
+    profiles anew.
     """
     build, profiles = cycle.build_profile, {}
 
@@ -83,7 +85,15 @@ def _one_process_for_all_commands() -> Iterator[None]:
         key = repr(arguments)
         return profiles.get(key) or profiles.setdefault(key, build(*arguments))
 
+    make_parser, parsers = Subcommand.make_parser, {}
+
+    def make_parser_once(command: Subcommand, context: object) -> object:
+        parser = parsers.get(command) or parsers.setdefault(command, make_parser(command, context))
+        parser.ctx = context
+        return parser
+
     with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(Subcommand, "make_parser", make_parser_once)
         patch.setattr(garbage_collection, "resume_after_reading", lambda snapshot: None)
         patch.setattr(cycle, "build_profile", build_once)
         yield

@@ -97,24 +97,24 @@ def facts() -> Iterator[str]:
             yield f"fact {cause.code} {camel_case(name)} {'|'.join(types)}"
 
 
-def codes() -> Iterator[str]:
+def codes() -> set[str]:
     """Of causes, fixes, remarks, events, rules and errors: what the source passes as a code."""
-    named = (node for node in _source() if isinstance(node, ast.FunctionDef | ast.ClassDef))
-    takes_code = {node.name for node in named if _first_parameter(node) in ("code", "rule")}
-    for node in _source():
-        for value in _code_values(node, takes_code):
-            yield from _as_codes(ast.walk(value))
+    return _codes_in_source()[0]
 
 
 def possible_codes() -> set[str]:
     """Every text in the source that looks like a code: some reach a report through a table."""
-    return set(_as_codes(_source()))
+    return _codes_in_source()[1]
 
 
 @cache
-def _source() -> list[ast.AST]:
+def _codes_in_source() -> tuple[set[str], set[str]]:
     files = (ROOT / "kschedx").rglob("*.py")
-    return [node for path in files for node in ast.walk(ast.parse(path.read_text()))]
+    nodes = [node for path in files for node in ast.walk(ast.parse(path.read_text()))]
+    named = (node for node in nodes if isinstance(node, ast.FunctionDef | ast.ClassDef))
+    takes_code = {node.name for node in named if _first_parameter(node) in ("code", "rule")}
+    values = (value for node in nodes for value in _code_values(node, takes_code))
+    return {code for own in values for code in _as_codes(ast.walk(own))}, set(_as_codes(nodes))
 
 
 def _as_codes(nodes: Iterable[ast.AST]) -> Iterator[str]:

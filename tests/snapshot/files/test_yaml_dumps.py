@@ -69,15 +69,23 @@ def test_any_list_in_the_style_of_kubectl_is_parsed_equally(text: str, line_brea
     assert_same(text.replace("\n", line_break))
 
 
+INSERTED = st.sampled_from((*PIECES, "", "\r", "\x85", "\u2028", "\0", "\ufeff"))
+
+
+def edited(text: str, data: st.DataObject) -> str:
+    for _ in range(data.draw(st.integers(1, 3))):
+        at = data.draw(st.integers(len(HEAD), len(text)))
+        text = text[:at] + data.draw(INSERTED) + text[at + data.draw(st.integers(0, 2)) :]
+    return text
+
+
 @conditional_law(examples=300)
 @given(dumps(), st.data())
 def test_an_edited_list_is_parsed_equally_or_not_at_all(text: str, data: st.DataObject) -> None:
-    for _ in range(data.draw(st.integers(1, 3))):
-        at = data.draw(st.integers(len(HEAD), len(text)))
-        piece = data.draw(st.sampled_from((*PIECES, "", "\r", "\x85", "\u2028", "\0", "\ufeff")))
-        text = text[:at] + piece + text[at + data.draw(st.integers(0, 2)) :]
-    assume(parse_dump(text.encode()) is not None)
-    assert_same(text)
+    tries = (edited(text, data) for _ in range(8))  # most edits are left to the YAML parser
+    parsed = next((own for own in tries if parse_dump(own.encode()) is not None), "")
+    assume(parsed)
+    assert_same(parsed)
 
 
 @conditional_law(examples=300)

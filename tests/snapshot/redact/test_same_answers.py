@@ -78,10 +78,12 @@ def test_redaction_keeps_the_answer(name: str, tmp_path: Path) -> None:
     assert ask("snapshot", str(plain), *source, "-o", "json").code == 0
     assert ask("snapshot", str(redacted), *source, "--redact").code == 0
     pseudonyms = dict(zip(pods_in(plain), pods_in(redacted), strict=True))
+    told = json.loads(answer_to(name, "-o", "json").out or "{}").get("explanations", [])
 
-    for found in json.loads(answer_to(name, "-o", "json").out or "{}").get("explanations", [])[:1]:
+    for found in told[:1]:
         key = "{namespace}/{name}".format(**found["pods"][0])
-        before = explanations("why", key, *source)
+        is_same = set(QUESTIONS[name]) == {"why", key, *source}
+        before = told if is_same else explanations("why", key, *source)
         after = explanations("why", pseudonyms[key], "-f", str(redacted))
         assert list(map(essence, after)) == list(map(essence, before))
 
