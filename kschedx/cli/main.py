@@ -108,9 +108,9 @@ def _help(command: Callable[..., int | None]) -> str:
 
 def group_for(arguments: Sequence[str]) -> Any:
     """Return the program with the subcommand that the first argument names, or else with all."""
-    if COMPLETE_VARIABLE in os.environ:
-        typed = os.environ.get("_TYPER_COMPLETE_ARGS") or os.environ.get("COMP_WORDS", "")
-        arguments = typed.split()[1:]
+    if protocol := os.environ.get(COMPLETE_VARIABLE):
+        variable = "COMP_WORDS" if protocol == "complete_bash" else "_TYPER_COMPLETE_ARGS"
+        arguments = os.environ.get(variable, "").split()[1:]
     called = tuple(name for name in COMMANDS if name in arguments[:1]) or COMMANDS
     return _group(app, called, only_listed=list(arguments) in ([], ["-h"], ["--help"]))
 

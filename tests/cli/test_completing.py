@@ -107,6 +107,19 @@ def test_completion_has_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     assert time.monotonic() - began < 4
 
 
+def test_completion_for_bash_ignores_the_words_of_another_shell(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setenv(COMPLETE_VARIABLE, "complete_bash")
+    monkeypatch.setenv("COMP_WORDS", "kschedx\nwhy\n--no-f")
+    monkeypatch.setenv("COMP_CWORD", "2")
+    monkeypatch.setenv("_TYPER_COMPLETE_ARGS", "kschedx check ")
+
+    with pytest.raises(SystemExit):
+        run([])
+    assert capsys.readouterr().out == "--no-fixes\n"
+
+
 def test_kubectl_plugin_completion_prints_names_and_a_directive(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
