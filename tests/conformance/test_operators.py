@@ -48,6 +48,12 @@ def test_fewer_shards_with_more_replicas_are_not_checked(tmp_path):
     assert [own.outcome for own in found] == [NOT_CHECKED] * 2
 
 
+def test_running_shards_keep_their_own_spread_constraints(tmp_path):
+    (record,) = read(FOLDER / "spread-by-shard.jsonl.gz")
+
+    assert [own.outcome for own in verdicts(record, tmp_path) if own.about == "changed"] == [EQUAL]
+
+
 def test_order_of_replacement_is_that_of_eck():
     records = read(FOLDER / "eck-order.jsonl.gz")
 

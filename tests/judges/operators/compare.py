@@ -29,6 +29,7 @@ from tests.loading import snapshot_from_objects
 EQUAL: Final = "equal"
 NOT_CHECKED: Final = "not checked"
 WRONG: Final = "wrong"
+SHARD_LABEL: Final = "operator.prometheus.io/shard"
 
 
 class Verdict(NamedTuple):
@@ -97,6 +98,8 @@ def _pods(about: str, record: Raw, change: ManifestChange) -> Verdict:
     if plan.unchecked and not plan.unchecked_headline.startswith("the rollout"):
         return Verdict(about, NOT_CHECKED, (plan.unchecked,))
     derived = plan.target.item.pods if plan.target else ()
+    sharded = (own for own in record[about]["sets"] if SHARD_LABEL in own["labels"])
+    shards = {own["labels"][SHARD_LABEL]: own for own in sharded}
     found: list[str] = []
     for real in _without_shards(record[about]["sets"]):
         own = [pod for pod in derived if pod.name.startswith(f"{real['name']}-")]
@@ -109,9 +112,10 @@ def _pods(about: str, record: Raw, change: ManifestChange) -> Verdict:
             pods = pods[: real["count"]] if len(pods) == old["count"] else pods
         if len(pods) != real["count"]:
             found.append(f"count of {real['name']}: real {real['count']}, kschedx {len(pods)}")
-        wanted = scheduling(real["spec"]) | selected_labels(real["spec"], real["labels"])
         for spec, labels in pods:
-            said = scheduling(spec) | selected_labels(real["spec"], dict(labels))
+            shard = shards.get(labels.get(SHARD_LABEL), real)
+            wanted = scheduling(shard["spec"]) | selected_labels(shard["spec"], shard["labels"])
+            said = scheduling(spec) | selected_labels(shard["spec"], dict(labels))
             found += differences(wanted, said)
     return _verdict(about, list(dict.fromkeys(found)))
 
