@@ -192,7 +192,6 @@ class _Reader:
         self._places: dict[int, tuple[int, int]] = {}
 
     def documents(self) -> Iterator[YamlDocument]:
-        """Yield the documents of the text. Raises KschedxError."""
         try:
             for event in iter(LOADER(self._text).get_event, None):
                 self.take(event)
@@ -303,8 +302,6 @@ class _Reader:
         self._at_key = True
 
     def _key(self, value: Any, event: yaml.Event) -> str:
-        if isinstance(value, str) and self._as_written and not self._unique_keys:
-            return value
         if isinstance(event, yaml.ScalarEvent) and event.implicit[0] and not self._as_written:
             value = BOOLEAN_WORDS.get(event.value, value)
         if value is None or isinstance(value, dict | list):
@@ -342,7 +339,6 @@ class _Reader:
         return KschedxError("not-yaml", f"{self._name}, line {line}: not YAML: {problem}")
 
     def parser_error(self, error: yaml.YAMLError) -> KschedxError:
-        """Convert an error of the YAML parser to a KschedxError with its line."""
         if isinstance(error, yaml.MarkedYAMLError):
             mark = error.problem_mark or error.context_mark
             problem = error.problem or error.context or "unexpected end"
