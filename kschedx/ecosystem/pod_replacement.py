@@ -100,7 +100,7 @@ class Replacement(Record, kw_only=True):
     tier_order: tuple[tuple[tuple[str, str], ...], ...] = ()
     """The labels of those `tiers` that get a higher version of the main image one after the other."""
     quorum: int = 0
-    """The pods of the last role that a new version needs; with fewer, all pods go at once."""
+    """The pods of the last role that a new version needs; with fewer, no deletion waits for Ready."""
     passes_waiting_pods: bool = True
     """Whether it reaches a stuck pod behind a Ready, outdated one that has to wait."""
     bad_health: tuple[tuple[str, Guard], ...] = ()

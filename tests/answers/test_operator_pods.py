@@ -87,7 +87,7 @@ def test_the_resources_version_stands_in_for_a_hidden_image_tag(say):
 
     text = say(items, "simulate-upgrade", "es/es", "--image", "image-1:9.0.0")
 
-    assert "deletes all pods at once" in text
+    assert "waits for no pod to be Ready" in text
 
 
 def test_times_say_that_they_rest_on_a_long_grace_period(say):

@@ -264,11 +264,12 @@ def test_eck_goes_from_frozen_to_hot_only_for_a_new_version(image, order):
     assert deleted(report.worst) == [f"x-es-{name}" for name in f"{order} a-2 a-1 a-0".split()]
 
 
-def test_eck_deletes_all_pods_for_a_new_version_with_two_masters():
+def test_eck_waits_for_no_ready_pod_for_a_new_version_with_two_masters():
     report = upgrade(tiers(2), "elasticsearch/x", images=[("", "es:7.15.0")])
-    assert len(deleted_at_once(report.worst)) == 5
+    assert deleted_at_once(report.worst) == ["x-es-cold-0", "x-es-frozen-0", "x-es-hot-0"]
+    assert (len(deleted(report.worst)), report.worst.ready.lowest) == (5, 0)
     assert report.message.endswith("but with downtime.")
-    assert report.story[0].endswith("fewer than 3 masters, ECK deletes all pods at once.")
+    assert report.story[0].endswith("fewer than 3 masters, ECK waits for no pod to be Ready.")
     assert len(deleted_at_once(upgrade(tiers(2), "elasticsearch/x").worst)) == 1
 
 

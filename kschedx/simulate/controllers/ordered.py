@@ -208,6 +208,8 @@ class OrderedController(Controller[NamedPods]):
         self._rules = self.row
         """The row with the resource's settings, as it applies to the latest version."""
         self._order: list[tuple[str, Role]] = []
+        self._deferred: set[str] = set()
+        """The names of the pods that stay until all others exist in the new version."""
         self._resized = 0
         self._unknown = ""
         """The reason why the latest version is not simulated; empty if it is."""
@@ -238,8 +240,9 @@ class OrderedController(Controller[NamedPods]):
             () < _version_of(old, stated) < _version_of(new) for old, new in images.values()
         )
         row = row if rises and Guard.TIER_ORDER not in off else replace(row, tier_order=())
-        last = sum(row.rank_of(pod.labels) == len(row.roles) - 1 for pod in item.pods)
-        if rises and 0 < last < row.quorum:
+        last = {pod.name for pod in item.pods if row.rank_of(pod.labels) == len(row.roles) - 1}
+        self._deferred = last if rises and row.quorum else set()
+        if 0 < len(self._deferred) < row.quorum:
             row = replace(row, roles=(Role("pod"),), tiers=(), max_unavailable=len(item.pods))
             row = replace(row, bad_health=())
         self._kept = self._kept_by_health(row, images)
@@ -408,13 +411,14 @@ class OrderedController(Controller[NamedPods]):
         if self._may_recover and sum(live.ready and live.active for live in pods) >= len(named):
             self._recovered = True
         kept = self._kept if self.world.keeps_waiting and not self._recovered else ()
+        deferred = self._deferred if named.keys() - self._deferred - updated else ()
         for name, role in self._order:
             live, pod = self._live(name), named[name]
             own = self._stateful_set(self._controller_of(pod))
             stays = (own is not None and own.item.replaces_pods) or (
                 self._holds(role) and live is not None and bool(live.node)
             )
-            stays = stays or (name in kept and live is not None and live.ready)
+            stays = stays or name in deferred or (name in kept and live is not None and live.ready)
             tiers = frozenset(pod.labels.items() & self._rules.tiers)
             slots.append(Slot(role, live, name not in updated and not stays, tiers))
         return slots
@@ -478,7 +482,7 @@ class OrderedController(Controller[NamedPods]):
             return f"{row.operator} resizes {format_count(self._resized, 'pod')} in place."
         if row.quorum and len(row.roles) == 1:
             few = f"fewer than {row.quorum} {self.row.roles[-1].name}s"
-            return f"For a new version with {few}, {row.operator} deletes all pods at once."
+            return f"For a new version with {few}, {row.operator} waits for no pod to be Ready."
         deleted = {e.pod.key for e in self.world.events if e.code == "deleted"}
         counts = Counter(r.name for n, r in self._order if f"{item.namespace}/{n}" in deleted)
         if self.row is UNLISTED or counts.total() <= 1:

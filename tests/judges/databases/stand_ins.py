@@ -219,6 +219,8 @@ class Elasticsearches(Databases):
     """A cluster without shards. It is yellow while a node is missing, and never loses its master."""
 
     port = 9200
+    start_seconds = 12
+    """ECK deletes some pods as soon as others exist. Busy with all cases, it needs seconds for that."""
 
     def __init__(self, server: str, cases: Mapping[str, Raw], folder: Path) -> None:
         super().__init__(server, cases, folder)
@@ -230,6 +232,21 @@ class Elasticsearches(Databases):
                 lines += (f"{self._address(case, pod)} {pod}.{service}.{case}" for pod in pods)
         (folder / "hosts").write_text("\n".join(lines))
         use_hosts(folder / "hosts")
+        self._starting: dict[str, tuple[float, Raw]] = {}
+
+    def _sync(self, pod: Raw) -> None:
+        uid, now = pod["metadata"]["uid"], time.monotonic()
+        due = self._starting.pop(uid, (now + self.start_seconds,))[0]
+        is_starting = "podIP" in pod["status"] and pod["status"]["phase"] == "Pending"
+        if is_starting and now < due and "deletionTimestamp" not in pod["metadata"]:
+            self._starting[uid] = due, pod
+            self.events += 1
+        else:
+            super()._sync(pod)
+
+    def follow(self) -> None:
+        for _, pod in list(self._starting.values()):
+            self._sync(pod)
 
     def _answer(self, case: str, name: str, path: str, body: Raw) -> Raw | list[Raw]:
         nodes = {own: {"name": own, "version": "9.1.0"} for own in list(self.ready[case])}

@@ -37,6 +37,14 @@ func (u *Upgrade) deletions(pods upgradeTestPods) []corev1.Pod {
 	if len(pods.toUpgrade()) > 0 {
 		es.Status.Version = u.From
 	}
+	// HandleUpscaleAndSpecChanges writes the masters' StatefulSets when all other pods have the new version.
+	isMaster := func(pod testPod) bool { return slices.Contains(pod.roles, "master") }
+	if slices.ContainsFunc(pods, func(pod testPod) bool { return !isMaster(pod) && pod.version != u.To }) {
+		pods = slices.Clone(pods)
+		for n := range pods {
+			pods[n].toUpgrade = pods[n].toUpgrade && !isMaster(pods[n])
+		}
+	}
 	masters, current := pods.toMasters(noMutation), pods.toCurrentPods()
 	if must(isVersionUpgrade(es)) && isNonHACluster(current, masters) {
 		return slices.DeleteFunc(pods.toUpgrade(), func(pod corev1.Pod) bool { return pod.DeletionTimestamp != nil })
