@@ -430,7 +430,6 @@ def phrases_in(message: str) -> tuple[Phrase, ...]:
     return next(absent, None) or _phrases_in(message)
 
 
-@lru_cache(maxsize=1024)
 def _phrases_in(message: str) -> tuple[Phrase, ...]:
     # The name of an image such as "quota-service" says nothing about the failure.
     prose = _QUOTED_WORD.sub('""', message)

@@ -41,8 +41,7 @@ Original = bytes | dict[str, Any]
 
 def key_of(item: Object) -> str:
     """Return the object's key: "namespace/name", or "name" if it is cluster-scoped."""
-    own = item.metadata
-    return own.name if isinstance(item, CLUSTER_SCOPED) else f"{own.namespace}/{own.name}"
+    return item.name if isinstance(item, CLUSTER_SCOPED) else f"{item.namespace}/{item.name}"
 
 
 def with_annotation(item: T, key: str, value: str | Struct) -> T:

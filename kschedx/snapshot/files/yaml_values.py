@@ -240,7 +240,7 @@ class _Reader:
             self._open[-1].key, self._at_key = None, False
             return
         kept: Scalar | Written = value
-        if unquoted and self._as_written and not isinstance(value, str) and value is not None:
+        if unquoted and self._as_written and isinstance(value, int | float):
             if self._at_key:
                 kept = text
             elif usual_text(value) != text:
