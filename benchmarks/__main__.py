@@ -1,4 +1,4 @@
-"""How much time and memory kschedx needs: `make bench`, or `python -m benchmarks why-live growth`."""
+"""Measures time and memory: `make bench`, or `python -m benchmarks why-live growth`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ PAGE = Path(__file__).parents[1] / "docs" / "benchmarks.md"
 ENOUGH_SECONDS = 90
 """A command whose runs have taken so long is not run again."""
 COMPARED_RUNS = 4
-"""A row whose target is a comparison gets so many times the runs: the noise of both sides adds up."""
+"""A row that compares two programs gets so many times the runs: the noise of both sides adds up."""
 
 
 def chosen(names: list[str]) -> list[Row]:
@@ -36,24 +36,24 @@ def chosen(names: list[str]) -> list[Row]:
 
 def measure(bench: Bench, rows: list[Row], runs: int) -> dict[Row, Measured | str]:
     """Commands that are compared take turns: the speed of a machine changes over time."""
-    own: dict[Row, list[Used]] = {row: [] for row in rows}
+    measured: dict[Row, list[Used]] = {row: [] for row in rows}
     beside: dict[Row, list[Used | str]] = {row: [] for row in rows}
     compared = any(row.beside or row.nodes for row in rows)
     try:
         for row in rows * runs * (COMPARED_RUNS if compared else 1):
-            sides = own[row], [used for used in beside[row] if isinstance(used, Used)]
+            sides = measured[row], [used for used in beside[row] if isinstance(used, Used)]
             if all(sum(used.seconds for used in side) < ENOUGH_SECONDS for side in sides):
-                own[row].append(bench.run(row.command))
+                measured[row].append(bench.run(row.command))
                 beside[row].append(run_beside(bench, row))
     except NotMeasuredError as error:
         return dict.fromkeys(rows, str(error))
-    return {row: medians(bench, row, own[row], beside[row]) for row in rows}
+    return {row: medians(bench, row, measured[row], beside[row]) for row in rows}
 
 
-def medians(bench: Bench, row: Row, own: list[Used], beside: list[Used | str]) -> Measured:
+def medians(bench: Bench, row: Row, measured: list[Used], beside: list[Used | str]) -> Measured:
     others = [used for used in beside if isinstance(used, Used)]
     written = (bench.folder / row.writes).stat().st_size / 1e6 if row.writes else None
-    return Measured(median_low(own), median_low(others) if others else beside[0], written)
+    return Measured(median_low(measured), median_low(others) if others else beside[0], written)
 
 
 def run_beside(bench: Bench, row: Row) -> Used | str:

@@ -86,14 +86,14 @@ class Bench:
 
 def program_path(name: str) -> str:
     """kschedx of this interpreter, the judges from their folders, anything else from PATH."""
-    own = {
+    defaults = {
         "kschedx": Path(sys.executable).with_name("kschedx"),
         "oracle": JUDGES / VERSION / "oracle",
     }
-    path = own.get(name, CONTROL_PLANE / name)
+    path = defaults.get(name, CONTROL_PLANE / name)
     if path.is_file():
         return str(path)
-    found = None if name in own else shutil.which(name)
+    found = None if name in defaults else shutil.which(name)
     if found is None:
         raise NotMeasuredError(f"needs {name}, see CONTRIBUTING.md")
     return found

@@ -1,6 +1,7 @@
 """A control plane that serves a large cluster.
 
-The objects are put into etcd as they are: to create 55,000 of them one by one takes longer than all the rest.
+The objects are put into etcd as they are: to create 55,000 of them one by one takes longer than all
+the rest.
 """
 
 from __future__ import annotations

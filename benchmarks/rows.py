@@ -134,7 +134,10 @@ ROWS = (
     *(
         Row(
             f"why-far-{name}",
-            f"`why` live with 100 ms for each round trip, compared with no delay: 100 nodes{installed}",
+            (
+                "`why` live with 100 ms for each round trip, compared with no delay: "
+                f"100 nodes{installed}"
+            ),
             f"kschedx why pending-1 --kubeconfig {name}.far",
             AtMost(more_seconds=1),
             beside=f"kschedx why pending-1 --kubeconfig {name}.near",

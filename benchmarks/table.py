@@ -36,17 +36,20 @@ Measured on {today}: {machine}.
 
 Each row is one command as a user runs it, from start to exit.
 
-- *seconds*: how long the user waits. *processor s*: how long the processor works, which depends less on what else runs. Both are the
-  median of {runs} runs, or of {compared_runs} if the row is a comparison. Fewer are made if they take long.
-- *compared*: 0.5 means half of what the other program needs for the same cluster. `oracle` is the code of kube-scheduler {version}, and
-  judges the same pod. `kubectl` only lists the pods, with `get --raw`.
+- *seconds*: how long the user waits. *processor s*: how long the processor works, which depends
+  less on what else runs. Both are the median of {runs} runs, or of {compared_runs} if the row is a
+  comparison. Fewer are made if they take long.
+- *compared*: 0.5 means half of what the other program needs for the same cluster. `oracle` is the
+  code of kube-scheduler {version}, and judges the same pod. `kubectl` only lists the pods, with
+  `get --raw`.
 - *target*: the most that the row may take. For *linear*, see below.
 
 ## Growth
 
-How the time grows with the cluster: processor seconds of `why` for one pod, with ten pods per node. A straight line through the two
-smallest clusters is *linear*. `|` marks the target, 1.3 times that line; a bar should end before it. Up to 1,000 nodes,
-`why` searches for more fixes, which makes that bar longer.
+How the time grows with the cluster: processor seconds of `why` for one pod, with ten pods per node.
+A straight line through the two smallest clusters is *linear*. `|` marks the target, 1.3 times that
+line; a bar should end before it. Up to 1,000 nodes, `why` searches for more fixes, which makes that
+bar longer.
 
 ```text
 {plot}
@@ -54,14 +57,17 @@ smallest clusters is *linear*. `|` marks the target, 1.3 times that line; a bar 
 
 ## Seconds depend on the machine
 
-Shared virtual machines differ by a factor of two or more, also from one minute to the next. Use the time of `oracle` to compare two
-runs of this page. [Decision 9](decisions/0009-nothing-is-compiled.md) says where the time goes.
-The ratio of the live row varies most, because the API server runs on the same cores: single runs of either command differ by a second.
+Shared virtual machines differ by a factor of two or more, also from one minute to the next. Use the
+time of `oracle` to compare two runs of this page. [Decision
+9](decisions/0009-nothing-is-compiled.md) says where the time goes. The ratio of the live row varies
+most, because the API server runs on the same cores: single runs of either command differ by a
+second.
 
 ## Measure it yourself
 
-`make bench` takes half an hour and writes this page. `python -m benchmarks why-live growth` measures only the rows with these names,
-or whose names begin so. `--list` shows all names; `benchmarks/rows.py` has the commands.
+`make bench` takes half an hour and writes this page. `python -m benchmarks why-live growth`
+measures only the rows with these names, or whose names begin so. `--list` shows all names;
+`benchmarks/rows.py` has the commands.
 """
 
 
@@ -69,7 +75,7 @@ or whose names begin so. `--list` shows all names; `benchmarks/rows.py` has the 
 class Measured:
     """One row's result."""
 
-    own: Used
+    used: Used
     beside: Used | str = ""
     """A text says why it was not measured, if the row has such a command."""
     written_megabytes: float | None = None
@@ -97,15 +103,15 @@ def cells(row: Row, results: Results) -> tuple[str, ...]:
     if isinstance(result, str):
         at_most = ", ".join(TARGETS[name].format(limit) for name, limit in limits.items())
         return row.work, "", "", "", f"not measured: {result}", at_most
-    own, beside = result.own, result.beside
-    figures = {"seconds": own.seconds, "megabytes": own.megabytes}
+    measured, beside = result.used, result.beside
+    figures = {"seconds": measured.seconds, "megabytes": measured.megabytes}
     compared = ""
     if isinstance(beside, Used):
-        figures["ratio"] = own.seconds / beside.seconds
-        figures["memory_ratio"] = own.megabytes / beside.megabytes
+        figures["ratio"] = measured.seconds / beside.seconds
+        figures["memory_ratio"] = measured.megabytes / beside.megabytes
         program = row.beside.partition(" ")[0]
         compared = f"{figures['ratio']:.2f} of {program}'s {beside.seconds:.1f} s"
-        figures["more_seconds"] = own.seconds - beside.seconds
+        figures["more_seconds"] = measured.seconds - beside.seconds
         if row.at_most.more_seconds is not None:
             compared = f"{figures['more_seconds']:.2f} s more than {beside.seconds:.1f} s"
         if row.at_most.memory_ratio is not None:
@@ -116,21 +122,28 @@ def cells(row: Row, results: Results) -> tuple[str, ...]:
         figures["written_megabytes"] = result.written_megabytes
         compared = f"{result.written_megabytes:.1f} MB written"
     elif row.at_most.of_linear is not None and (linear := linear_seconds(row, results)):
-        figures["of_linear"] = own.processor_seconds / linear
+        figures["of_linear"] = measured.processor_seconds / linear
         compared = f"{figures['of_linear']:.2f} of linear"
     at_most = ", ".join(
         TARGETS[name].format(limit) + " (missed)" * (figures.get(name, 0) > limit)
         for name, limit in limits.items()
     )
-    used = (f"{own.seconds:.2f}", f"{own.processor_seconds:.2f}", f"{own.megabytes:.0f} MB")
+    used = (
+        f"{measured.seconds:.2f}",
+        f"{measured.processor_seconds:.2f}",
+        f"{measured.megabytes:.0f} MB",
+    )
     return row.work, *used, compared, at_most
 
 
 def sizes(results: Results) -> Iterator[tuple[int, float]]:
-    """Nodes and processor seconds of the rows that show growth. Other programs disturb these least."""
+    """Nodes and processor seconds of the rows that show growth.
+
+    Other programs disturb these least.
+    """
     for row, result in results.items():
         if row.nodes and isinstance(result, Measured):
-            yield row.nodes, result.own.processor_seconds
+            yield row.nodes, result.used.processor_seconds
 
 
 def linear_seconds(row: Row, results: Results) -> float:
@@ -167,12 +180,18 @@ def machine() -> str:
         named = [line for line in described.read_text().splitlines() if "model name" in line]
         model = named[0].partition(": ")[2] if named else model
     memory = os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 1e9
-    return f"{os.cpu_count()} cores of {model}, {memory:.0f} GB of memory, Python {platform.python_version()}"
+    return (
+        f"{os.cpu_count()} cores of {model}, {memory:.0f} GB of memory, "
+        f"Python {platform.python_version()}"
+    )
 
 
 def page(results: Results, runs: int, compared_runs: int, load: float) -> str:
     """`load`: how many other programs were running before the first row."""
-    busy = f"Other programs kept it busy (load {load:.1f}): seconds are too high, and ratios are rough.\n"
+    busy = (
+        f"Other programs kept it busy (load {load:.1f}): "
+        "seconds are too high, and ratios are rough.\n"
+    )
     return PAGE.format(
         others=busy if load > IDLE else "",
         today=date.today(),

@@ -156,9 +156,9 @@ def krew_manifest(archives: dict[str, Path]) -> dict[str, Any]:
             "homepage": PROJECT["urls"]["Homepage"],
             "shortDescription": "Explain why pods are Pending",
             "description": (
-                "Replays kube-scheduler on a live cluster or a snapshot: why a pod is Pending, what "
-                "would help, what preemption would evict, and whether a rollout would get stuck. "
-                "It only lists objects and never changes the cluster."
+                "Replays kube-scheduler on a live cluster or a snapshot: "
+                "why a pod is Pending, what would help, what preemption would evict, and whether a "
+                "rollout would get stuck. It only lists objects and never changes the cluster."
             ),
             "caveats": (
                 f"This plugin needs {_PYTHONS} as python3 on your PATH.\n"

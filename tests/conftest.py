@@ -63,7 +63,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 
 def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
-    """Let a worker report no setup or teardown that has passed: that takes longer than most tests."""
+    """Let a worker report no setup or teardown that has passed: that is slower than most tests."""
     if not hasattr(item.config, "workerinput"):
         return None
     for report in runtestprotocol(item, log=False, nextitem=nextitem):
@@ -102,7 +102,7 @@ def _one_process_for_all_commands() -> Iterator[None]:
 
 
 def _question_of(item: pytest.Item) -> tuple[bool, bool, str]:
-    """Return whether a test shares answers, whether it asks no single question, and its question."""
+    """Return whether a test shares answers, whether it has no one question, and its question."""
     if vars(item.module).keys().isdisjoint(("answer_to", "read_once")):
         return False, True, ""
     name = item.callspec.params.get("name") if hasattr(item, "callspec") else None
@@ -123,7 +123,8 @@ def pytest_configure(config: pytest.Config) -> None:
     settings.register_profile("random", derandomize=False, print_blob=True, deadline=None)
     settings.load_profile("random" if config.getoption("--random-laws") else "repeatable")
     if not config.getoption("--random-laws"):
-        # Hypothesis draws constants of the modules that are loaded, and so depends on earlier tests.
+        # Hypothesis draws constants of the modules that are loaded, and so depends on earlier
+        # tests.
         pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
 
 

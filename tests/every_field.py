@@ -2,7 +2,8 @@
 
 The schema is a short form of the API server's OpenAPI document. To write it anew:
 
-    python -m tests.every_field $(go env GOMODCACHE)/k8s.io/kubernetes@v1.38.0/api/openapi-spec/swagger.json
+    python -m tests.every_field \\
+        $(go env GOMODCACHE)/k8s.io/kubernetes@v1.38.0/api/openapi-spec/swagger.json
 """
 
 from __future__ import annotations
@@ -63,7 +64,7 @@ VALUES: Final = {
 
 @cache
 def schema() -> dict[str, Any]:
-    """Type -> field -> "string", "integer", another type, [the type of items] or {"": of values}."""
+    """Type -> field -> "string", "integer", a type, [the type of items] or {"": of values}."""
     types: dict[str, Any] = json.loads(SCHEMA.read_text())
     return types
 

@@ -1,4 +1,4 @@
-"""If `why` says that a workload cannot create or start its pods, no other command passes in silence.
+"""If `why` says that a workload cannot create or start its pods, no other command is silent.
 
 The law is tested on the cluster of every case, incident and report that has such a workload.
 """

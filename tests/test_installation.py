@@ -13,7 +13,8 @@ RUN = PROJECT["build-system"]["requires"] + PROJECT["project"]["dependencies"]
 EXTRAS = PROJECT["project"]["optional-dependencies"]
 DEV = RUN + EXTRAS["mcp"] + [line for line in EXTRAS["dev"] if line != "kschedx[mcp]"]
 BY_NAME = re.compile(
-    r"(pip|pipx|uvx?|tool) (install|run)( -\S+)* ['\"]?kschedx(?![\w/])|kschedx/kschedx|kschedx@(main|master|v\d)"
+    r"(pip|pipx|uvx?|tool) (install|run)( -\S+)* ['\"]?kschedx(?![\w/])"
+    r"|kschedx/kschedx|kschedx@(main|master|v\d)"
 )
 
 

@@ -1,4 +1,4 @@
-"""The rules of the layout that no linter knows: where things lie, how they are called, how long they get."""
+"""The rules of the layout that no linter knows: the places, names and lengths of files."""
 
 import ast
 import re
@@ -187,3 +187,20 @@ def test_cause_codes_are_unique() -> None:
         ("scheduling-gated", "kschedx/engine/causes/never_tried.py"),
         ("scheduling-gated", "kschedx/explain/diagnoses/scheduler/held_back.py"),
     ]
+
+
+def is_condition(node: ast.expr) -> bool:
+    is_test = isinstance(node, ast.Compare)
+    return is_test or ast.unparse(node).startswith(("not ", "bool(", "any(", "all(", "is_", "has_"))
+
+
+@pytest.mark.slow
+def test_nothing_is_multiplied_by_a_condition() -> None:
+    products = [
+        f"{place(path)}:{node.lineno}"
+        for path in modules(PACKAGE)
+        for node in ast.walk(ast.parse(path.read_text()))
+        if isinstance(node, ast.BinOp) and isinstance(node.op, ast.Mult)
+        if is_condition(node.left) or is_condition(node.right)
+    ]
+    assert products == []

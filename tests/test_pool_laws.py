@@ -213,7 +213,7 @@ ABOUT_ALL_NODES = {
     *("all-tainted", "selected-nodes-tainted", "control-plane-only", "fargate-only"),
     *("scheduler-disagrees", "scheduler-outdated"),
 }
-"""Diagnoses that say what all nodes have in common, or compare their number with the scheduler's."""
+"""Diagnoses that say what all nodes have in common, or compare their number with the record."""
 
 
 def verdict(code, report):

@@ -1,4 +1,4 @@
-"""The README shows what the command prints, its commands work, and the documentation is complete."""
+"""The README shows what the command prints, its commands work, and the manual is complete."""
 
 import re
 import tomllib

@@ -48,22 +48,32 @@ def node_lines(node: Raw, pods: list[Raw]) -> Iterator[str]:
     metadata, status = node["metadata"], node["status"]
     yield f"Name:               {metadata['name']}\nRoles:              <none>"
     yield listed("Labels", (f"{key}={value}" for key, value in metadata["labels"].items()))
-    yield listed("Annotations", (f"{key}: {own}" for key, own in metadata["annotations"].items()))
+    yield listed(
+        "Annotations", (f"{key}: {value}" for key, value in metadata["annotations"].items())
+    )
     yield f"CreationTimestamp:  {DATE}"
     taints = node["spec"].get("taints", ())
-    yield listed("Taints", ("{key}={value}:{effect}".format(**own) for own in taints))
-    yield f"Unschedulable:      false\nLease:\n  AcquireTime:     <unset>\n  RenewTime:       {DATE}"
+    yield listed("Taints", ("{key}={value}:{effect}".format(**taint) for taint in taints))
+    yield (
+        f"Unschedulable:      false\nLease:\n  AcquireTime:     <unset>\n  RenewTime:       {DATE}"
+    )
     yield "Conditions:\n  Type  Status  LastHeartbeatTime  LastTransitionTime  Reason  Message"
-    for own in status["conditions"]:
-        yield f"  {own['type']:16} {own['status']:7} {DATE}   {DATE}   KubeletOk   fine"
+    for condition in status["conditions"]:
+        yield f"  {condition['type']:16} {condition['status']:7} {DATE}   {DATE}   KubeletOk   fine"
     yield f"Addresses:\n  InternalIP:  10.0.0.1\n  Hostname:    {metadata['name']}"
     for part in ("capacity", "allocatable"):
         yield f"{part.title()}:"
         yield from (f"  {name + ':':20}{value}" for name, value in status[part].items())
     yield "System Info:"
     yield from (f"  {label + ':':28}{metadata['uid']:>32}" for label in SYSTEM)
-    yield f"  Kubelet Version:            v1.35.4\nNon-terminated Pods:          ({len(pods)} in total)"
-    yield "  Namespace  Name  CPU Requests  CPU Limits  Memory Requests  Memory Limits  Age\n  ---------"
+    yield (
+        "  Kubelet Version:            v1.35.4\n"
+        f"Non-terminated Pods:          ({len(pods)} in total)"
+    )
+    yield (
+        "  Namespace  Name  CPU Requests  CPU Limits  Memory Requests  Memory Limits  Age\n"
+        "  ---------"
+    )
     for pod in pods:
         row = "  {namespace:27} {name:40} {cpu} (1%)    0 (0%)    {memory} (1%)    1Gi (3%)    1d"
         yield row.format(**pod["metadata"], **requests(pod))
@@ -77,7 +87,7 @@ def reasons(pod: Raw, node: Raw, pods: list[Raw]) -> Iterator[str]:
         yield "node(s) had untolerated taint(s)"
         return
     for name, room in node["status"]["allocatable"].items():
-        if sum(amount(name, requests(own).get(name, "0")) for own in (pod, *pods)) > amount(
+        if sum(amount(name, requests(counted).get(name, "0")) for counted in (pod, *pods)) > amount(
             name, room
         ):
             yield f"Insufficient {name}"
@@ -92,11 +102,15 @@ def text(cluster: Iterable[Raw], name: str) -> str:
     for item in items:
         on_node[item.get("spec", {}).get("nodeName")].append(item)
     filled = [(node, on_node[node["metadata"]["name"]]) for node in nodes]
-    counts = Counter(reason for own in filled for reason in reasons(pod, *own))
+    counts = Counter(
+        reason for node_with_pods in filled for reason in reasons(pod, *node_with_pods)
+    )
     message = (
         f"0/{len(nodes)} nodes are available: {', '.join(f'{n} {r}' for r, n in counts.items())}."
     )
     start = POD.format(
         **pod["metadata"], **pod["metadata"]["labels"], **requests(pod), message=message
     )
-    return "\n".join((start, *(line for own in filled for line in node_lines(*own))))
+    return "\n".join(
+        (start, *(line for node_with_pods in filled for line in node_lines(*node_with_pods)))
+    )

@@ -23,7 +23,7 @@ REPLICAS = 20
 
 
 def cluster(*, nodes: int = 2000, full: bool = False) -> Iterator[Raw]:
-    """`full`: every tenth node lacks 20m cpu for its daemon pod, and a large pod can evict others."""
+    """`full`: every tenth node lacks 20m cpu for its daemon pod, and a large pod evicts others."""
     for number in range(nodes * 8 // REPLICAS):
         app = f"app-{number}"
         homes = [node_name((number * REPLICAS + n) % nodes) for n in range(REPLICAS)]

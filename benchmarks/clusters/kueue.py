@@ -1,4 +1,7 @@
-"""Kueue's queues in one tree of cohorts. Some borrow, the quota is nearly used, and many jobs wait."""
+"""Kueue's queues in one tree of cohorts.
+
+Some borrow, the quota is nearly used, and many jobs wait.
+"""
 
 from __future__ import annotations
 

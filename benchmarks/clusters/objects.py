@@ -43,7 +43,7 @@ def write_list(path: Path, items: Iterable[Raw]) -> None:
     with path.open("w") as file:
         file.write('{"apiVersion":"v1","kind":"List","metadata":{"resourceVersion":""},"items":[')
         for number, item in enumerate(items):
-            file.write(",\n" * (number > 0) + json.dumps(item, separators=(",", ":")))
+            file.write((",\n" if number else "") + json.dumps(item, separators=(",", ":")))
         file.write("]}\n")
 
 
@@ -58,12 +58,12 @@ def write_yaml_list(path: Path, items: Iterable[Raw]) -> None:
 
 
 def write_case(path: Path, items: Iterable[Raw], pod_name: str) -> None:
-    """One line for the program that tests/judges/kube_scheduler builds, which judges the pod once."""
+    """One line for the judge of tests/judges/kube_scheduler, which judges the pod once."""
     key = ""
     with path.open("w") as file:
         file.write('{"id":"large","runs":1,"objects":[')
         for number, item in enumerate(items):
-            file.write("," * (number > 0) + json.dumps(item, separators=(",", ":")))
+            file.write(("," if number else "") + json.dumps(item, separators=(",", ":")))
             if item["metadata"]["name"] == pod_name:
                 key = f"{item['metadata']['namespace']}/{pod_name}"
         file.write(f'],"pod":"{key}"}}\n')
@@ -127,12 +127,12 @@ def pod(
     return stored(manifest("Pod", name, {**defaults, **spec, **placed}, **metadata), status, owner)
 
 
-def workload(kind: str, name: str, spec: Raw, **own: Any) -> Raw:
+def workload(kind: str, name: str, spec: Raw, **more_spec: Any) -> Raw:
     """Its manifest; `own` is what stands beside the selector and the template."""
     labels = {"app": name}
     template = {"metadata": {"labels": labels}, "spec": spec}
     selector = {} if kind == "Job" else {"selector": {"matchLabels": labels}}
-    return manifest(kind, name, {**selector, "template": template, **own})
+    return manifest(kind, name, {**selector, "template": template, **more_spec})
 
 
 def running(kind: str, name: str, spec: Raw, homes: Sequence[str]) -> Iterator[Raw]:

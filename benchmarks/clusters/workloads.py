@@ -85,8 +85,8 @@ def manifests(*, nodes: int = 1000) -> Iterator[Raw]:
         },
     }
     for n in range(20):
-        own = {"replicas": 3, "volumeClaimTemplates": [claim]}
-        yield workload("StatefulSet", f"db-{n}", pod_spec(1000, **apart(f"db-{n}")), **own)
+        more_spec = {"replicas": 3, "volumeClaimTemplates": [claim]}
+        yield workload("StatefulSet", f"db-{n}", pod_spec(1000, **apart(f"db-{n}")), **more_spec)
         yield budget(f"db-{n}")
     for n in range(8):
         spec = pod_spec(20_000 if n < 2 else 2000, restartPolicy="Never")
@@ -103,5 +103,8 @@ def storage_class() -> Raw:
     """For the claims of `manifests`. Its fields stand beside the metadata."""
     item = stored(manifest("StorageClass", "fast", {}))
     del item["spec"]
-    own = {"provisioner": "disk.csi.example.com", "volumeBindingMode": "WaitForFirstConsumer"}
-    return {**item, **own}
+    class_fields = {
+        "provisioner": "disk.csi.example.com",
+        "volumeBindingMode": "WaitForFirstConsumer",
+    }
+    return {**item, **class_fields}

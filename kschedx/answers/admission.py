@@ -69,7 +69,7 @@ class Admissions:
             parent = owner_of(target.metadata) if suspends else None
             owners = [Owner.of(target), *filter(None, [parent])]
         by_owner = self.kueue.index.by_owner
-        found = by_owner.get(owners[0]) or [q for own in owners for q in by_owner.get(own, ())]
+        found = by_owner.get(owners[0]) or [q for owner in owners for q in by_owner.get(owner, ())]
         return list({id(each): each for each in found if self._can_explain(each)}.values())
 
     def named(self, target: str, namespace: str | None) -> list[Queued]:
@@ -182,7 +182,9 @@ class Admissions:
         if evidence.pending:
             report = replace(
                 report,
-                explanations=tuple(_keeping_flavors(own, evidence) for own in report.explanations),
+                explanations=tuple(
+                    _keeping_flavors(explanation, evidence) for explanation in report.explanations
+                ),
             )
         waiting = [each.queued for group in groups for each, _ in group if not each.pending]
         return replace(report, admissions=(first, *map(_merge, groups[1:])), gated=_gated(waiting))
@@ -192,7 +194,7 @@ class Admissions:
     ) -> AdmissionExplanation:
         """Merge a group, and add whether Kueue is at fault and what the objects report."""
         merged, (evidence, diagnosis) = _merge(group), group[0]
-        own, need = merged.diagnosis, _need_of(evidence, diagnosis)
+        reported, need = merged.diagnosis, _need_of(evidence, diagnosis)
         items = [pod, *(o for e, _ in group for o in (e.queued.item, e.queued.workload))]
         items += [each for e, _ in group for each in e.queued.pods if each.pending]
         known = [item for item in items if item is not None]
@@ -202,19 +204,19 @@ class Admissions:
         leads = self._replays.leads_about(known, need, cluster)
         if stuck := next((lead for lead in leads if lead.outlook), None):
             # Only the sentence on the nodes stays true.
-            rest = own.outlook[len(list(diagnosis.outlook(evidence))) :]
-            own = replace(own, outlook=(stuck.outlook, *rest))
+            rest = reported.outlook[len(list(diagnosis.outlook(evidence))) :]
+            reported = replace(reported, outlook=(stuck.outlook, *rest))
         if stuck and stuck.code != "actor-unknown":
-            own = replace(own, reason=stuck.message, shared_reason=stuck.message)
-            own = replace(own, clauses=(stuck.statement,))
+            reported = replace(reported, reason=stuck.message, shared_reason=stuck.message)
+            reported = replace(reported, clauses=(stuck.statement,))
             merged = replace(merged, finding=True)
-        story = *own.sentences, *(sentence for lead in leads for sentence in lead.sentences)
-        return replace(merged, diagnosis=replace(own.with_sentences(*story), leads=leads))
+        story = *reported.sentences, *(sentence for lead in leads for sentence in lead.sentences)
+        return replace(merged, diagnosis=replace(reported.with_sentences(*story), leads=leads))
 
     def _evidence(self, queued: Queued, pod: Pod | None) -> AdmissionEvidence:
         pending = None
         if queued.is_admitted:
-            pods = (own for own in ([pod] if pod else queued.pods) if own.pending)
+            pods = (member for member in ([pod] if pod else queued.pods) if member.pending)
             if waiting := next(
                 (p for p in pods if not p.spec.node_name and not p.terminating), None
             ):
@@ -242,9 +244,13 @@ def _need_of(evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis) -> Need
     if not (is_real and (diagnosis.awaits_kueue or is_ignored)):
         return None
     verdicts = evidence.kueue.replay.workloads.values()
-    rivals = (own.workload for own in verdicts if own.cluster_queue == evidence.queue.name)
+    rivals = (
+        verdict.workload for verdict in verdicts if verdict.cluster_queue == evidence.queue.name
+    )
     times = [metadata.creation_timestamp, evidence.queue.metadata.creation_timestamp]
-    times += [each.last_transition_time for own in rivals for each in own.status.conditions]
+    times += [
+        each.last_transition_time for workload in rivals for each in workload.status.conditions
+    ]
     since = latest_time(evidence.snapshot).seconds(max(filter(None, times), default=None))
     return Need(NeedKind.ADMISSION, "Kueue", waited=since and -since)
 

@@ -97,7 +97,11 @@ def check(  # noqa: PLR0913
         Checked(ObjectName.of(job), manifests.source(job), NEW)
         for job in new_jobs(manifests, snapshot)
     )
-    resources = (each for own in delivery.resources for each in own.checked(manifests))
+    resources = (
+        each
+        for resource_change in delivery.resources
+        for each in resource_change.checked(manifests)
+    )
     failing = {finding.object for finding in reported if is_error(finding)}
     limits = (*assumed, *snapshot.warnings, *delivery.limits(failing))
     judged = {finding.object for finding in new if finding.rule != NotChecked.code}
@@ -131,20 +135,26 @@ def check(  # noqa: PLR0913
 
 
 def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
-    """Yield the findings, but "already-failing" only if no other warns that those pods may not run."""
-    others = (own for own in findings if own.rule != AlreadyFailing.code)
+    """Yield the findings, but "already-failing" only if no other warns of those pods."""
+    others = (finding for finding in findings if finding.rule != AlreadyFailing.code)
     at_risk = CheckOutcome.AT_RISK
     named = {
-        own.object for own in others if RULE[own.rule].stops_pods or outcome_of(own) is at_risk
+        finding.object
+        for finding in others
+        if RULE[finding.rule].stops_pods or outcome_of(finding) is at_risk
     }
-    return (own for own in findings if own.rule != AlreadyFailing.code or own.object not in named)
+    return (
+        finding
+        for finding in findings
+        if finding.rule != AlreadyFailing.code or finding.object not in named
+    )
 
 
 def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source | None]]:
     """Yield the custom resources that name a queue of Kueue, each with its place."""
-    for own in manifests.custom:
-        if QUEUE_LABEL in own.labels:
-            yield ObjectName(own.kind, own.namespace, own.name), own.source
+    for resource in manifests.custom:
+        if QUEUE_LABEL in resource.labels:
+            yield ObjectName(resource.kind, resource.namespace, resource.name), resource.source
     for item in resources_in(manifests.objects):
         if QUEUE_LABEL in item.metadata.labels:
             yield ObjectName.of(item), manifests.source(item)

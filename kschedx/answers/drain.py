@@ -139,7 +139,9 @@ def simulate_drain(
     fixes, avoid = found.items, found.avoid
     if found.limit_hit and len(fixes) < MAX_FIXES:
         report = replace(report, story=(*report.story, found.limit_sentence))
-    accepted = refusal_fixes(stuck, {own: None for key in blocking for own in stuck.refusals(key)})
+    accepted = refusal_fixes(
+        stuck, {owner: None for key in blocking for owner in stuck.refusals(key)}
+    )
     fixes = (*accepted, *with_first_step(stuck, fixes or manual_fixes(stuck, worst)))[:MAX_FIXES]
     last = with_last_resort(stuck, tuple(blocking.values()), Fixes(fixes, avoid))
     fixes, avoid = last.items, last.avoid
@@ -187,14 +189,23 @@ def _describe_replacement(replacement: Replacement) -> str:
 def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[str]:
     yield describe_timing(simulated.maintenance.timing)
     if plan.replacement is not None:
-        yield f"a node is away for {format_duration(NODE_DOWNTIME_SECONDS)} while it is upgraded or replaced"
+        yield (
+            f"a node is away for {format_duration(NODE_DOWNTIME_SECONDS)} "
+            "while it is upgraded or replaced"
+        )
         if plan.replacement.surge and not plan.replacement.any_zone:
             yield "each new node comes in the zone of the node that it replaces"
         if plan.options.timeout_seconds:
             then = "it is removed by force" if plan.replacement.by_force else "the upgrade ends"
-            yield f"if a node is not empty after {format_duration(plan.options.timeout_seconds)}, {then}"
+            yield (
+                "if a node is not empty after "
+                f"{format_duration(plan.options.timeout_seconds)}, {then}"
+            )
     if simulated.operators.names:
-        yield "operators run with their default settings and act at once; an application is healthy when its pods are Ready"
+        yield (
+            "operators run with their default settings and act at once; "
+            "an application is healthy when its pods are Ready"
+        )
     if broken := set(map(str, simulated.broken_workloads)):
         yield f"new pods of {join_names(sorted(broken))} do not become Ready, as those of today"
     if not simulated.world.snapshot.read(ValidatingWebhookConfiguration):

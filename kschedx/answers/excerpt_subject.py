@@ -24,14 +24,14 @@ def only_subject(pods: Sequence[Pod], snapshot: Snapshot, namespace: str | None)
     if pending := [pod for pod in pods if pod.pending]:
         found = _most_shown(pending, snapshot)
         owners = owners_of(found[0], snapshot)
-        has_others = any(all(item is not own for own in owners) for item in refused)
+        has_others = any(all(item is not owner for owner in owners) for item in refused)
         return None if has_others else _only(found)
     workloads = (item for kind in APPLIED for item in snapshot.all(kind).values())
-    top = [own for own in workloads if not controllers(own, snapshot)]
+    top = [workload for workload in workloads if not controllers(workload, snapshot)]
     claims = snapshot.all(PersistentVolumeClaim).values()
-    unbound = [own for own in claims if own.status.phase == "Pending"]
+    unbound = [claim for claim in claims if claim.status.phase == "Pending"]
     for items in (refused, top, unbound):
-        if found_here := [own for own in items if namespace in (None, own.namespace)]:
+        if found_here := [item for item in items if namespace in (None, item.namespace)]:
             return _only(found_here)
     return None
 
@@ -43,7 +43,7 @@ def _most_shown(pods: list[Pod], snapshot: Snapshot) -> list[Pod]:
     """
     told = [pod for pod in pods if quoted_reason(pod)]
     described = [pod for pod in pods if unknown.OWNERS not in snapshot.unknown_of(pod)]
-    warned = [pod for pod in pods if any(own.warning for own in events_of(snapshot, pod))]
+    warned = [pod for pod in pods if any(event.warning for event in events_of(snapshot, pod))]
     shown = {pod.key: pod for pod in (*told, *warned, *described)}
     nameless = [pod for pod in warned if pod.name == unknown.UNNAMED]
     return nameless if nameless == warned != [] else list(shown.values()) or pods

@@ -125,12 +125,15 @@ class PodFixSearch(Record, dict=True):
         )
 
     def _manual_steps(self) -> tuple[ManualStep, ...]:
-        """Return the steps to wait, to change a rule from outside the template, and the diagnosis's."""
-        own = tuple(filter(self._reaches_cause, self.found.manual_steps))
+        """Return steps to wait, to change a rule that the template lacks, and the usual ones."""
+        usual_steps = tuple(filter(self._reaches_cause, self.found.manual_steps))
         foreign = self.diagnosis.foreign_rule(self.evidence)
         if foreign is not None and (step := foreign.step(self.evidence)):
-            own = (step if foreign.decides else replace(step, approach=Approach.GIVE_UP), *own)
-        return tuple(dict.fromkeys((*own, *self._grow_machine())))
+            usual_steps = (
+                step if foreign.decides else replace(step, approach=Approach.GIVE_UP),
+                *usual_steps,
+            )
+        return tuple(dict.fromkeys((*usual_steps, *self._grow_machine())))
 
     def _reaches_cause(self, step: ManualStep) -> bool:
         """Return False if the step changes the template, and the cause is not in it."""
@@ -145,26 +148,32 @@ class PodFixSearch(Record, dict=True):
         return tuple(map(Fix.of_manual_step, last))
 
     def _grow_machine(self) -> Iterator[ManualStep]:
-        """Yield what stands for a new node on a cluster on one computer, such as kind or minikube."""
+        """Yield what stands for a new node in a cluster on one computer, such as kind."""
         shortage = self.evidence.shortage
         if shortage is None or shortage.others or not is_one_computer(self.evidence.cluster):
             return
         if {CPU, MEMORY}.issuperset(shortage.resources):
             yield ManualStep(
-                f"Give the machine or VM that runs the cluster more {join_names(shortage.resources)}.",
+                (
+                    "Give the machine or VM that runs the cluster more "
+                    f"{join_names(shortage.resources)}."
+                ),
                 ("This usually restarts the cluster.",),
                 approach=Approach.ADD_CAPACITY,
             )
 
     def _mismatch_steps(self) -> Iterator[ManualStep]:
-        """Yield advice to add a matching node group, if the autoscaler reports that none suits the pod."""
+        """Yield advice to add a matching node group, if the autoscaler reports that it has none."""
         scale_up, step = self.evidence.scale_up, partial(ManualStep, targeted=True)
         if scale_up is None or scale_up.event is None:
             return
         if taint := scale_up.event.taint:
             which = f"the {scale_up.groups}'s taint" if taint == "a taint" else taint
             action = f"Add a toleration for {which}, if the pod may use such nodes."
-            other = f"Otherwise remove the taint from the {scale_up.groups}, which opens it to all pods."
+            other = (
+                f"Otherwise remove the taint from the {scale_up.groups}, "
+                "which opens it to all pods."
+            )
             yield step(action, (other,), approach=Approach.JOIN, in_template=True)
         elif scale_up.event.mismatch:
             group = f"a {scale_up.groups} that suits the pod's {scale_up.event.mismatch}"
@@ -187,7 +196,7 @@ class PodFixSearch(Record, dict=True):
         return replace(fix, complete=False, effects=(effect,))
 
     def _with_notes_on_nodes(self, fix: Fix) -> Fix:
-        """Tell of a fix that adds nodes if it spares a preemption, or may be the autoscaler's job."""
+        """Show a fix that adds nodes if it spares a preemption, or may be the autoscaler's job."""
         scale_up = self.evidence.scale_up
         if (
             fix.codes[0] == AddNode.code
@@ -216,10 +225,10 @@ class PodFixSearch(Record, dict=True):
 
     def _search(self, *, thorough: bool) -> Fixes | None:
         evidence = self.evidence
-        first = tuple(own for own in self.found.edits if not isinstance(own[0], UndoRollout))
+        first = tuple(edit for edit in self.found.edits if not isinstance(edit[0], UndoRollout))
         if evidence.placement is not None:
-            if own := tuple(map(self._replacement_fix, first)):
-                return Fixes(own, replays=len(own))
+            if replacements := tuple(map(self._replacement_fix, first)):
+                return Fixes(replacements, replays=len(replacements))
             if not (evidence.placement.volumes and self.simulates):
                 return None
             from kschedx.simulate.scenarios.stopped_rollout import fixes_for_whole_rollout
@@ -338,7 +347,7 @@ class PodFixSearch(Record, dict=True):
 
     @cached_property
     def _new_job(self) -> Fix | None:
-        """The deletion of an operator's Job, if its pod fits with what the resource states by now."""
+        """The deletion of an operator's Job, if its pod fits with what the resource now states."""
         pod, cluster = self.evidence.pod, self.evidence.cluster
         edit = RecreateJob.of(pod, cluster.snapshot) if pod.pending else None
         if edit is None or edit.with_claims is None or self.evidence.attempt.winners:
@@ -371,7 +380,7 @@ class PodFixSearch(Record, dict=True):
 
         if fix := rollback_fix(undo, pod, item, self.evidence.cluster, self.control_plane()):
             is_cause = any(
-                own.code == "revision-changed" and own.sentences for own in self.found.leads
+                lead.code == "revision-changed" and lead.sentences for lead in self.found.leads
             )
             yield replace(fix, approach=Approach.CORRECT if is_cause else Approach.GIVE_UP)
 
@@ -389,7 +398,7 @@ def _with_rollback_in_view(fixes: tuple[Fix, ...]) -> tuple[Fix, ...]:
 def _replayed_or_not(step: ManualStep, found: Sequence[Fix]) -> Fix:
     """Return the replayed fix that begins with the step's edits, or else the step itself."""
     manual = Fix.of_manual_step(step)
-    fix = next((own for own in found if own.edits[:1] == step.edits), None)
+    fix = next((listed for listed in found if listed.edits[:1] == step.edits), None)
     if fix is None:
         return manual
     return replace(fix, advice=step, approach=manual.approach, targeted=manual.targeted)

@@ -190,7 +190,10 @@ def notes_of(batch: Batch) -> Iterator[str]:
     if batch.may_evict:
         yield f"{join_names(batch.may_evict)} may evict pods, so a group that waits here may start"
     if batch.by_chance:
-        yield "Volcano chooses at random among equal nodes and pods: another session may end otherwise"
+        yield (
+            "Volcano chooses at random among equal nodes and pods: "
+            "another session may end otherwise"
+        )
 
 
 def _gaps(batch: Batch) -> Iterator[str]:
@@ -201,4 +204,7 @@ def _gaps(batch: Batch) -> Iterator[str]:
         are = agree(len(batch.not_modelled), "is", "are")
         yield f"Of its configuration, {few_names(batch.not_modelled)} {are} not replayed."
     if batch.may_evict:
-        yield f"With {few_names(batch.may_evict)}, Volcano may evict pods, so a gang may start anyway."
+        yield (
+            f"With {few_names(batch.may_evict)}, Volcano may evict pods, "
+            "so a gang may start anyway."
+        )

@@ -59,8 +59,8 @@ def _of_kueue(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
     from kschedx.kueue.replay import replay_admission
 
     replay, local = replay_admission(snapshot), dict[str, list[str]]()
-    for key, own in sorted(snapshot.all(LocalQueue).items()):
-        local.setdefault(own.spec.cluster_queue, []).append(key)
+    for key, local_queue in sorted(snapshot.all(LocalQueue).items()):
+        local.setdefault(local_queue.spec.cluster_queue, []).append(key)
     named = {
         q.spec.cluster_queue for q in snapshot.all(LocalQueue).values() if q.namespace == namespace
     }
@@ -71,8 +71,8 @@ def _of_kueue(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
             f"found no LocalQueue in namespace {namespace} for these queues, so all are shown"
         )
     shown = shown or dict(replay.cluster_queues)
-    verdicts = [own for own in replay.workloads.values() if own.cluster_queue in shown]
-    counts = Counter((own.cluster_queue, own.obstacle is None) for own in verdicts)
+    verdicts = [verdict for verdict in replay.workloads.values() if verdict.cluster_queue in shown]
+    counts = Counter((verdict.cluster_queue, verdict.obstacle is None) for verdict in verdicts)
     rows = (
         ClusterQueueRow(
             name,
@@ -91,14 +91,16 @@ def _of_kueue(snapshot: Snapshot, namespace: str | None) -> QueuesReport:
     )
     parts = (part for queue in shown.values() for part in queue.not_checked)
     notes += [f"not checked: {gap(part)}" for part in dict.fromkeys(parts)]
-    if new := sum(own.obstacle is None and not own.had_quota for own in verdicts):
+    if new := sum(verdict.obstacle is None and not verdict.had_quota for verdict in verdicts):
         notes.append(
             f"the figures include {format_count(new, 'Workload')} that Kueue would admit now"
         )
     asked = (
-        own for key, own in replay.workloads.items() if namespace in (None, key.partition("/")[0])
+        verdict
+        for key, verdict in replay.workloads.items()
+        if namespace in (None, key.partition("/")[0])
     )
-    if lost := sum(own.cluster_queue not in replay.cluster_queues for own in asked):
+    if lost := sum(verdict.cluster_queue not in replay.cluster_queues for verdict in asked):
         notes.append(
             f"for {format_count(lost, 'more Workload')} no queue is known: see kschedx why"
         )

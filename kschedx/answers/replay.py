@@ -72,7 +72,7 @@ class Replay:
         self._on_progress = on_progress
         self._others: dict[str, Evidence] = {}
         self.replay_for: Callable[[Pod], Replay] = lambda _: self
-        """The function that chooses the Replay for another pod, which may have another scheduler."""
+        """The function that chooses the Replay for another pod, whose scheduler may differ."""
         self.is_batch = Ability.BATCH in scheduler.abilities
         """Whether the scheduler is a batch scheduler, such as Volcano."""
 
@@ -90,7 +90,8 @@ class Replay:
 
         `with_nodes` lists every node in the result. `with_fixes` searches for fixes, and
         `all_fixes` continues that search after the first few. `with_drift` checks whether a pod
-        that has a node still fits it. For `with_remedies`, which `with_fixes` implies, see `evidence`.
+        that has a node still fits it. For `with_remedies`, which `with_fixes` implies, see
+        `evidence`.
         """
         evidence = self.evidence(
             pod,
@@ -119,7 +120,7 @@ class Replay:
         with_remedies: bool = False,
         with_drift: bool = True,
     ) -> Evidence:
-        """Collect the facts needed to diagnose one pod: its scheduling attempt and what-if scenarios.
+        """Collect the facts to diagnose one pod: its scheduling attempt and what-if scenarios.
 
         With `with_remedies`, the result also says which change would make the autoscaler add a
         node.
@@ -137,7 +138,10 @@ class Replay:
         return within_known(found) if self.snapshot.unknown else found
 
     def replay_pod(self, pod: Pod) -> Evidence:
-        """Return the evidence about a pod to which an investigation leads. Many lead to the same."""
+        """Return the evidence about a pod to which an investigation leads.
+
+        Many lead to the same.
+        """
         if pod.key not in self._others:
             self._others[pod.key] = self.replay_for(pod).evidence(pod, with_drift=False)
         return self._others[pod.key]

@@ -49,8 +49,10 @@ class ResourcePods(Record):
         pause = pause_of(owner, namespace, snapshot)
         if pause and (state.missing or not living) and not state.not_created:
             item = snapshot.custom_resource(owner.group, owner.kind, namespace, owner.name)
-            own = f"it is {item.paused_as}" if item is not None and item.pause == pause else pause
-            state = replace(state, not_created=(NotCreated("paused", own),))
+            state_text = (
+                f"it is {item.paused_as}" if item is not None and item.pause == pause else pause
+            )
+            state = replace(state, not_created=(NotCreated("paused", state_text),))
         elif pause:
             state = replace(state, remark=f"{pause}, so changes are not rolled out.")
         found = self.item(snapshot)
@@ -65,7 +67,7 @@ class ResourcePods(Record):
         return next(read, OtherObject(metadata=ObjectMeta(name, self.namespace)))
 
     def _lacking(self, snapshot: Snapshot, living: Sequence[Pod]) -> int:
-        """Return how many more pods the resource asks for, if it is a kind that keeps them running."""
+        """Return how many more pods the resource asks for, if its kind keeps them running."""
         from kschedx.gate.pod_sets import pod_sets_of, resources_in, whole_of
 
         owner = self.owner
@@ -79,7 +81,7 @@ class ResourcePods(Record):
             and owner in (whole_of(item), Operated(item.group, item.kind, item.name))
         ]
         sets = pod_sets_of(resources, whole_of(resources[0])) if resources else ()
-        return sum(own.replicas for own in sets) - len(living)
+        return sum(pod_set.replicas for pod_set in sets) - len(living)
 
 
 def find_resource(snapshot: Snapshot, target: str, namespace: str | None) -> ResourcePods | None:
@@ -119,12 +121,14 @@ def _resources(snapshot: Snapshot) -> _Found:
     for kind in OPERATED:
         for stored in snapshot.all(kind.type).values():
             found[stored.namespace, Operated(kind.groups[0], kind.kind, stored.name)] = []
-    for item in (own for kind in WORKLOADS for own in snapshot.all(kind).values()):
+    for item in (workload for kind in WORKLOADS for workload in snapshot.all(kind).values()):
         if owner := operator_of(item):
             found[item.namespace, owner] = []
     for pod in snapshot.all(Pod).values():
         above = owners_of(pod, snapshot) if snapshot.all(OtherObject) else ()
-        custom = (Operated(*own.identity) for own in above if isinstance(own, OtherObject))
+        custom = (
+            Operated(*above_it.identity) for above_it in above if isinstance(above_it, OtherObject)
+        )
         for owner in dict.fromkeys((*operators_of_pod(pod, snapshot), *custom)):
             found.setdefault((pod.namespace, owner), []).append(pod)
     known = {owner for _, owner in found}
@@ -137,9 +141,15 @@ def _resources(snapshot: Snapshot) -> _Found:
 def _ambiguous(keys: Sequence[tuple[str, Operated]]) -> KschedxError:
     namespace, first = keys[0]
     if all(owner == first for _, owner in keys):
-        names, hint = [f"{own}/{first.name}" for own, _ in keys], f"-n {namespace}"
+        names, hint = (
+            [f"{its_namespace}/{first.name}" for its_namespace, _ in keys],
+            f"-n {namespace}",
+        )
     else:
-        names = [f"{owner.kind}.{owner.group} {own}/{owner.name}" for own, owner in keys]
+        names = [
+            f"{owner.kind}.{owner.group} {its_namespace}/{owner.name}"
+            for its_namespace, owner in keys
+        ]
         hint = f"{first.kind.lower()}.{first.group}/{namespace}/{first.name}"
     message = f"{len(keys)} resources are named {first.name}: {join_names(names)}"
     return KschedxError("ambiguous-workload", message, hint=f"choose one: {hint}")
@@ -149,8 +159,8 @@ def _not_found(
     snapshot: Snapshot, of_kind: _Found, word: str, name: str, namespace: str | None
 ) -> KschedxError:
     kind, asked = find_kind(word), f"{namespace}/{name}" if namespace else name
-    keys = {owner.name: f"{own}/{owner.name}" for own, owner in of_kind}
-    hint = did_you_mean([keys[own] for own in closest_names(name, keys)]) or None
+    keys = {owner.name: f"{its_namespace}/{owner.name}" for its_namespace, owner in of_kind}
+    hint = did_you_mean([keys[close] for close in closest_names(name, keys)]) or None
     shown = kind.kind if kind is not None else next(owner.kind for _, owner in of_kind)
     if kind is not None and snapshot.read(kind.type):
         return KschedxError("no-such-workload", f"no {shown} {asked}", hint=hint)

@@ -70,7 +70,10 @@ class Setup(Record):
     def scheduler_with(self, ability: Ability) -> Scheduler:
         """Return the first scheduler that has the ability, or else the main one."""
         schedulers = (self.scheduler, *self.others.values())
-        return next((own for own in schedulers if ability in own.abilities), self.scheduler)
+        return next(
+            (scheduler for scheduler in schedulers if ability in scheduler.abilities),
+            self.scheduler,
+        )
 
     @property
     def batch_scheduler(self) -> Scheduler:

@@ -93,7 +93,9 @@ def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release
     if isinstance(item, Namespace):
         state = state_of_pods(Owner.of(item), ())
         deletion = namespace_deletion(snapshot, item.name)
-        causes = tuple(replace(own, clause="its deletion has not finished") for own in deletion)
+        causes = tuple(
+            replace(refusal, clause="its deletion has not finished") for refusal in deletion
+        )
         return Subject(item, (), replace(state, not_created=causes))
     pods = [pod for pod in snapshot.all(Pod).values() if item.namespace in ("", pod.namespace)]
     if isinstance(item, PodDisruptionBudget):
@@ -102,7 +104,9 @@ def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release
     elif isinstance(item, Node):
         pods = [pod for pod in pods if item.name in (pod.spec.node_name, _awaited_node(pod))]
     else:
-        pods = [p for p in pods if any(claim_name(p, own) == item.name for own in p.spec.volumes)]
+        pods = [
+            p for p in pods if any(claim_name(p, volume) == item.name for volume in p.spec.volumes)
+        ]
     return Subject(item, pods, state_of_pods(Owner.of(item), pods))
 
 
@@ -112,7 +116,9 @@ def _awaited_node(pod: Pod) -> str:
         return ""
     affinity = pod.spec.affinity and pod.spec.affinity.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
-    names = [name for term in terms for own in term.match_fields for name in own.values]
+    names = [
+        name for term in terms for requirement in term.match_fields for name in requirement.values
+    ]
     named = pod.spec.node_selector.get("kubernetes.io/hostname", "")
     return names[0] if len(names) == 1 else named or pod.status.nominated_node_name
 
@@ -141,7 +147,7 @@ def explain_subject(
 
 
 def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> Fixes:
-    """Return the fixes for a workload that is refused, suspended or stuck on pods that are not Ready."""
+    """Return the fixes for a workload that is refused, suspended or stuck on unready pods."""
     from kschedx.explain.diagnoses.workloads.refusals import Refused
     from kschedx.explain.diagnoses.workloads.states import PodsNotReady, Suspended, subject_of
 
@@ -174,7 +180,7 @@ def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> F
 
 
 def _rollback(found: Investigation, plane: ControlPlane) -> Fix | None:
-    """Return the rollback of a stuck rollout, if the API server accepts the old pods and it completes."""
+    """Return the rollback of a stuck rollout, if the old pods are accepted and it completes."""
     from kschedx.simulate.controllers.templates import pod_from_template
     from kschedx.simulate.scenarios.stopped_rollout import rollback_fix
 
@@ -188,7 +194,7 @@ def _rollback(found: Investigation, plane: ControlPlane) -> Fix | None:
     admission = Admission(cluster.snapshot, plane.server)
     old = next_pod_of(item, admission, undo.template)
     recorded = list(plane.refusals.of_pod(old, previous, Owner.of(item), admission))
-    if any(own.is_certain for own in recorded):
+    if any(refusal.is_certain for refusal in recorded):
         return None
     pod = next(iter(unready(subject.pods)), None) or pod_from_template(
         item.template, item, item.name, {}, ""
@@ -257,8 +263,12 @@ def effect_on_cron_job(pod: Pod, replays: AllReplays) -> tuple[str, ...]:
     cron = cron_job_of(job, snapshot) if job is not None else None
     if cron is None:
         return ()
-    own = explain_subject(subject_for(cron, snapshot, replays.setup.server), replays).diagnosis
-    return (f"This affects CronJob {cron.name}: {own.reason}.",) * (own.code == "jobs-unfinished")
+    of_cron_job = explain_subject(
+        subject_for(cron, snapshot, replays.setup.server), replays
+    ).diagnosis
+    if of_cron_job.code != "jobs-unfinished":
+        return ()
+    return (f"This affects CronJob {cron.name}: {of_cron_job.reason}.",)
 
 
 def faulty_workloads(

@@ -109,10 +109,12 @@ def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Po
     by_key = snapshot.get(Pod, target) if namespace is None else None
     pod = by_key or find_target(snapshot, target, namespace)
     if not isinstance(pod, Pod):
-        own = sorted(pods_of(snapshot, pod), key=lambda each: (bool(each.spec.node_name), each.key))
-        if own and own[0].pending and not own[0].spec.node_name:
-            return own[0]
-        example = f", such as {own[0].key}" if own else ""
+        its_pods = sorted(
+            pods_of(snapshot, pod), key=lambda each: (bool(each.spec.node_name), each.key)
+        )
+        if its_pods and its_pods[0].pending and not its_pods[0].spec.node_name:
+            return its_pods[0]
+        example = f", such as {its_pods[0].key}" if its_pods else ""
         raise UsageError(
             "not-a-pod", f"{target} is not a pod", hint=f"name one of its pods{example}"
         )

@@ -79,8 +79,8 @@ def within_known(evidence: Evidence) -> Evidence:
 
 def _gap(evidence: Evidence) -> Gap | None:
     pod, diagnosis = evidence.pod, diagnose(evidence)
-    lacks, own = lacking(pod, evidence.snapshot), evidence.snapshot.unknown_of(pod)
-    if isinstance(diagnosis, KindsNotRead) and own and quoted_reason(pod):
+    lacks, unknown_of_pod = lacking(pod, evidence.snapshot), evidence.snapshot.unknown_of(pod)
+    if isinstance(diagnosis, KindsNotRead) and unknown_of_pod and quoted_reason(pod):
         recorded, kinds = quoted_reason(pod), diagnosis.kinds
         if PersistentVolumeClaim.kind_name not in kinds or any(claims_of(pod, evidence.snapshot)):
             return Gap.of((f"the list of all {few_names(kinds)} objects",))
@@ -89,16 +89,18 @@ def _gap(evidence: Evidence) -> Gap | None:
     if diagnosis.code in _UNDECIDED or pod.terminal or pod.terminating or not lacks:
         return None
     if evidence.placement is not None:
-        is_cut = not own.isdisjoint((unknown.STATUSES, unknown.EVENTS))
-        if diagnosis.code == "starting" and own:  # only this event shows that the pod is young
+        is_cut = not unknown_of_pod.isdisjoint((unknown.STATUSES, unknown.EVENTS))
+        if (
+            diagnosis.code == "starting" and unknown_of_pod
+        ):  # only this event shows that the pod is young
             is_cut = is_cut or not events_of(evidence.snapshot, pod, "Scheduled")
         is_blind = pod.pending and is_cut and diagnosis.code in _FROM_STATUS
         return (
             Gap.of(("the pod's state",), "pods,events")
-            if is_blind or unknown.PHASE in own
+            if is_blind or unknown.PHASE in unknown_of_pod
             else None
         )
-    if unknown.PHASE in own:
+    if unknown.PHASE in unknown_of_pod:
         return Gap.of(("the pod's state",))
     nominated = pod.status.nominated_node_name
     is_listed = unknown.PHASE in evidence.snapshot.unknown_in(Pod) or evidence.snapshot.lacks_pods
@@ -139,12 +141,12 @@ def _gap_in_replay(diagnosis: Diagnosis, evidence: Evidence) -> Gap | None:
 def _gap_in_related(code: str, evidence: Evidence) -> Gap | None:
     """Return what the diagnosis needs to know about the pod's claims or workload, and cannot."""
     pod, snapshot = evidence.pod, evidence.snapshot
-    claims = [own for _, own in claims_of(pod, snapshot) if own.status.phase != "Bound"]
-    if any(unknown.CLAIM_CLASS in snapshot.unknown_of(own) for own in claims):
+    claims = [claim for _, claim in claims_of(pod, snapshot) if claim.status.phase != "Bound"]
+    if any(unknown.CLAIM_CLASS in snapshot.unknown_of(claim) for claim in claims):
         return Gap.of(("the class of its claim",))
     if code == "no-matching-volume" and any(
-        unknown.CLAIM_REQUEST in snapshot.unknown_of(own) and free_volume(own, snapshot)
-        for own in claims
+        unknown.CLAIM_REQUEST in snapshot.unknown_of(claim) and free_volume(claim, snapshot)
+        for claim in claims
     ):
         return Gap.of(("what the claim requests",), "pvc,pv,sc")
     if code.startswith("storage-") and snapshot.unknown_in(CSIStorageCapacity):
@@ -155,13 +157,15 @@ def _gap_in_related(code: str, evidence: Evidence) -> Gap | None:
 
 
 def _may_be_outdated(pod: Pod, snapshot: Snapshot) -> bool:
-    """Return whether the pod's template has other requests, and no revision tells which is newer."""
+    """Return whether the pod's template has other requests, and no revision says which is newer."""
     owner = template_owner(pod, snapshot)
     if owner is None or unknown.REVISIONS not in snapshot.unknown_of(owner):
         return False
-    own = {each.name: each.resources.requests.items() for each in pod.spec.containers}
+    by_container = {each.name: each.resources.requests.items() for each in pod.spec.containers}
     written = ((c.name, c.resources.requests.items()) for c in owner.template.spec.containers)
-    return any(name in own and not requests <= own[name] for name, requests in written)
+    return any(
+        name in by_container and not requests <= by_container[name] for name, requests in written
+    )
 
 
 def may_offer(edit: Edit, evidence: Evidence) -> bool:
@@ -170,7 +174,7 @@ def may_offer(edit: Edit, evidence: Evidence) -> bool:
 
 
 def only_certain(fixes: Fixes, evidence: Evidence) -> Fixes:
-    """Drop each fix that an unknown field could defeat, and name the command that tests them all."""
+    """Drop each fix that an unknown field could defeat, and name the command to test them."""
     pod, snapshot = evidence.pod, evidence.snapshot
     if not snapshot.unknown:
         return fixes
@@ -203,7 +207,7 @@ def _is_certain(fix: Fix, evidence: Evidence) -> bool:
     has_other_rules = (
         unknown.SPREAD in snapshot.unknown_of(pod)
         or any(map(is_hard, pod.spec.topology_spread_constraints))
-        or any(own.ephemeral for own in pod.spec.volumes)
+        or any(volume.ephemeral for volume in pod.spec.volumes)
         or "still not schedulable" in recorded
     )
     return (
@@ -216,7 +220,7 @@ def _is_certain(fix: Fix, evidence: Evidence) -> bool:
 
 
 def _replicas_prove(fix: Fix, evidence: Evidence) -> bool:
-    """Return whether the pods of the same ReplicaSet show that no affinity excludes the fix's nodes.
+    """Return whether the ReplicaSet's other pods show that no affinity excludes the fix's nodes.
 
     One on a node meets all rules there. Two on a node do not repel each other by any of its labels.
     """
@@ -225,13 +229,15 @@ def _replicas_prove(fix: Fix, evidence: Evidence) -> bool:
     if owner is None or owner.kind != "ReplicaSet" or not fix.nodes:
         return False
     replicas = [  # a table of a node's pods has their names, but not their owners
-        (name, own)
+        (name, replica)
         for name, node in nodes.items()
-        for own in node.pods
-        if own.key.rpartition("-")[0] == f"{pod.pod.namespace}/{owner.name}"
+        for replica in node.pods
+        if replica.key.rpartition("-")[0] == f"{pod.pod.namespace}/{owner.name}"
     ]
     # The table counts what is not printed, such as an overhead.
-    if any(own.requests.get(r) != pod.requests.get(r) for _, own in replicas for r in _LISTED):
+    if any(
+        replica.requests.get(r) != pod.requests.get(r) for _, replica in replicas for r in _LISTED
+    ):
         return False
     counts = Counter(name for name, _ in replicas)
     keys = {key for name, count in counts.items() if count > 1 for key in nodes[name].labels}
@@ -242,6 +248,6 @@ def _replicas_prove(fix: Fix, evidence: Evidence) -> bool:
 def _is_blind(step: Step, snapshot: Snapshot) -> bool:
     """Return whether a step patches an unknown field, so that it could fail or overwrite it."""
     item = step.target and find_object(step.target, snapshot)
-    paths = [f"{own['path'][1:].replace('/', '.')}." for own in step.patch]
+    paths = [f"{operation['path'][1:].replace('/', '.')}." for operation in step.patch]
     lacks = snapshot.unknown_of(item) if item else ()
-    return any(path.startswith(f"{own}.") for path in paths for own in lacks)
+    return any(path.startswith(f"{lack}.") for path in paths for lack in lacks)

@@ -322,7 +322,9 @@ def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
     for item in rollout.first_changes:
         if waits_for_deletion(item, stored.get(Owner.of(item))):
             name = f"{item.namespace}/{item.name}"
-            yield f"somebody deletes the pods of {name} one by one, as its strategy OnDelete requires"
+            yield (
+                f"somebody deletes the pods of {name} one by one, as its strategy OnDelete requires"
+            )
     if rollout.never_ready:
         yield NEVER_READY
     yield from _long_grace_period(simulated)
@@ -335,7 +337,7 @@ def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
 
 
 def _assumptions_on_pods(simulated: SimulatedRollout) -> Iterator[str]:
-    """Yield what is assumed of pods that do not stop or are not Ready, if the outcome rests on it."""
+    """Yield what is assumed of pods that do not stop or are not Ready, if the outcome needs it."""
     world = simulated.world
     if simulated.succeeds:
         pods = world.initial.store.pods_of_workload(simulated.owner)
@@ -362,7 +364,10 @@ def _long_grace_period(simulated: SimulatedRollout) -> Iterator[str]:
         and grace > _LONG_GRACE_SECONDS
         and simulated.world.timing.stop_seconds is None
     ):
-        yield f"a pod needs its whole grace period of {format_duration(grace)} to stop, which --stop-seconds changes"
+        yield (
+            f"a pod needs its whole grace period of {format_duration(grace)} to stop, "
+            "which --stop-seconds changes"
+        )
 
 
 def _assumptions_on_change(before: Rollable, after: Rollable) -> Iterator[str]:
@@ -481,7 +486,10 @@ def simulate_all(
 
 
 def _restartable(state: InitialState, namespace: str | None) -> list[Rollable]:
-    """Return the workloads with rollouts. An operator that deletes pods stands for its StatefulSets."""
+    """Return the workloads with rollouts.
+
+    An operator that deletes pods stands for its StatefulSets.
+    """
     store = state.store
     operated = [
         item

@@ -65,9 +65,15 @@ def simulate_manifests(
     for item in UncheckedInput.of(change).unrendered_base:
         problem = f"--base: {item.tool} {item.folder} must be rendered first"
         raise KschedxError("template-not-rendered", problem, hint=item.advice_for_base)
-    unchecked = {own.shown: own.unchecked for own in delivery.resources if own.unchecked}
-    unchecked |= {own.shown: "a run has no rollout" for own in delivery.resources if own.stages}
-    unchecked |= {own.shown: own.why_not_simulated for own in delivery.targets if own.unread}
+    unchecked = {
+        resource.shown: resource.unchecked for resource in delivery.resources if resource.unchecked
+    }
+    unchecked |= {
+        resource.shown: "a run has no rollout" for resource in delivery.resources if resource.stages
+    }
+    unchecked |= {
+        target.shown: target.why_not_simulated for target in delivery.targets if target.unread
+    }
     if unchecked and not any(target.before and target.rollable for target in delivery.targets):
         return not_simulated(setup, unchecked, "; ".join(dict.fromkeys(unchecked.values())))
     refusals = [list(_refusals(way, selection, setup)) for way in variants]
@@ -81,7 +87,7 @@ def simulate_manifests(
         for t in delivery.targets
         if t.conflicts and t.shown in completing
     }
-    for name, why in (own for own in delivery.unknown_fields if own[0] in completing):
+    for name, why in (field for field in delivery.unknown_fields if field[0] in completing):
         reasons[name] = Story("the manifest has unknown fields", (as_sentence(why),))
     if uncertainty is not None:
         quick = replace(options, fixes=False, undo=False)
@@ -134,7 +140,10 @@ def _choose_workloads(
             raise KschedxError(
                 "no-such-workload",
                 f"--to: kschedx does not know the fields of {join_names(unknown)}",
-                hint=f"if it has pods, name the change: kschedx simulate-upgrade {unknown[0]} --requests cpu=2",
+                hint=(
+                    "if it has pods, name the change: "
+                    f"kschedx simulate-upgrade {unknown[0]} --requests cpu=2"
+                ),
             )
         raise KschedxError(
             "no-such-workload",

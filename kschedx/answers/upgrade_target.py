@@ -137,7 +137,14 @@ def _apply_requested_change(
 def _place_of(item: NamedPods, snapshot: Snapshot) -> Place | None:
     """Return the operator's resource with the amounts of the main container, if it has one set."""
     key = item.group, item.resource_kind
-    main = next((own for own in item.template.spec.containers if own.name == item.container), None)
+    main = next(
+        (
+            container
+            for container in item.template.spec.containers
+            if container.name == item.container
+        ),
+        None,
+    )
     if key not in COMPARED or OWNER_KINDS[key].parts or main is None:
         return None
     stored = snapshot.custom_resource(*key, item.namespace, item.name)
@@ -149,9 +156,9 @@ def _place_of(item: NamedPods, snapshot: Snapshot) -> Place | None:
 def _raise_limits(template: PodTemplate) -> PodTemplate:
     containers = []
     for container in template.spec.containers:
-        own = container.resources
-        limits = {**own.limits, **raised_limits(own.requests, own.limits)}
-        containers.append(replace(container, resources=replace(own, limits=limits)))
+        stated = container.resources
+        limits = {**stated.limits, **raised_limits(stated.requests, stated.limits)}
+        containers.append(replace(container, resources=replace(stated, limits=limits)))
     return replace(template, spec=replace(template.spec, containers=tuple(containers)))
 
 
@@ -222,7 +229,7 @@ def _find_operated(
 
 
 def _find_paused(snapshot: Snapshot, target: str, namespace: str | None) -> CustomResource | None:
-    """Find the paused or hibernated resource that `target` names, unless the name also means pods."""
+    """Find the paused or hibernated resource that `target` names, unless that also means pods."""
     word, namespace, name = _parts(target, namespace)
     paused = [
         item
@@ -239,7 +246,7 @@ def _find_paused(snapshot: Snapshot, target: str, namespace: str | None) -> Cust
 
 
 def _parts(target: str, namespace: str | None) -> tuple[str | None, str | None, str]:
-    """Return the kind, the namespace and the name in "NAME", "KIND/NAME" or "KIND/NAMESPACE/NAME"."""
+    """Return the kind, namespace and name in "NAME", "KIND/NAME" or "KIND/NAMESPACE/NAME"."""
     word, slash, rest = target.partition("/")
     inner, _, name = rest.rpartition("/")
     return (word, inner or namespace, name) if slash else (None, namespace, target)
@@ -300,7 +307,7 @@ def _unread_custom_workload(
 def _without_pods(
     snapshot: Snapshot, setup: Setup, target: str, namespace: str | None, change: RequestedChange
 ) -> RolloutList | None:
-    """Return the answer if `target` was not read, or is a paused resource without pods; else None."""
+    """Return the answer if `target` was not read, or is a paused resource without pods."""
     if unread := _unread_custom_workload(snapshot, target, namespace):
         return not_simulated(setup, [unread], why_unread(unread.kind))
     if change.to is None and (item := _find_paused(snapshot, target, namespace)):

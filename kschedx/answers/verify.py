@@ -62,14 +62,20 @@ class _Verifier:
 
     def compare_pending(self, pods: Sequence[Pod]) -> None:
         for done, pod in enumerate(pods, 1):
-            reference, (own, replayed) = PodReference.of(pod), self._compare(pod)
-            self._pending[own.status] += 1
-            if own.status is AgreementStatus.DIFFERS:
+            reference, (agreement, replayed) = PodReference.of(pod), self._compare(pod)
+            self._pending[agreement.status] += 1
+            if agreement.status is AgreementStatus.DIFFERS:
                 self._disagreements.append(
-                    Disagreement(reference, own.difference, own.recorded, own.recorded_at, replayed)
+                    Disagreement(
+                        reference,
+                        agreement.difference,
+                        agreement.recorded,
+                        agreement.recorded_at,
+                        replayed,
+                    )
                 )
-            elif own.status is AgreementStatus.NOT_COMPARABLE:
-                self._not_compared.append(SkippedPod(reference, own.difference))
+            elif agreement.status is AgreementStatus.NOT_COMPARABLE:
+                self._not_compared.append(SkippedPod(reference, agreement.difference))
             self._on_progress("Pending pods", done, len(pods))
 
     def _compare(self, pod: Pod) -> tuple[Agreement, str]:

@@ -80,13 +80,13 @@ def watch(
         workloads[key] = _merge(workloads[key], one) if key in workloads else one
     faulty = (
         FaultyWorkload(
-            own.namespace,
-            f"{own.kind}/{own.name}",
-            own.diagnosis.code,
-            own.missing,
-            own.diagnosis.reason,
+            entry.namespace,
+            f"{entry.kind}/{entry.name}",
+            entry.diagnosis.code,
+            entry.missing,
+            entry.diagnosis.reason,
         )
-        for own in faulty_workloads(replays, namespace)
+        for entry in faulty_workloads(replays, namespace)
     )
     return WatchReport(tuple(workloads[key] for key in sorted(workloads)), tuple(faulty))
 
@@ -129,8 +129,8 @@ def _cause(evidence: Evidence, diagnosis: Diagnosis, obstacles: Obstacles) -> st
         return obstacles.rejection.causes[0].code
     if obstacles.blockers and evidence.situation in FITS_NO_NODE:
         stages = _STAGES.get(type(diagnosis).__module__.split(".")[-2], ())
-        left = [own for own in evidence.funnel.left if own.stage in stages]
-        codes = [own.cause.code for own in sorted(left, key=lambda own: -len(own.nodes))]
+        left = [group for group in evidence.funnel.left if group.stage in stages]
+        codes = [group.cause.code for group in sorted(left, key=lambda group: -len(group.nodes))]
         first = obstacles.blockers[0].cause.code  # it may be on nodes that the pod does not want
         return first if first in codes or not codes else codes[0]
     is_vague = evidence.situation in (Situation.ALREADY_PLACED, Situation.FITS_NOW)
@@ -193,7 +193,8 @@ def _new_nodes(blockers: Sequence[Blocker], cluster: ClusterView) -> Iterator[Ad
     """Yield hypothetical new nodes on which to try the pod.
 
     Each is a copy of an existing node, with one copy per combination of size and zone, the
-    largest first. A node is skipped if its copy would reject the pod too, such as for a missing label.
+    largest first. A node is skipped if its copy would reject the pod too, such as for a missing
+    label.
     """
     unsuitable = {name for b in blockers if _affects_new_node(b) for name in b.nodes}
     for nodes in sorted(cluster.index.by_size, key=lambda same: -same[0].allocatable.get(CPU, 0)):

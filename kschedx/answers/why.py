@@ -99,18 +99,25 @@ def why(
         from kschedx.answers.overview import with_overview
 
         report = with_overview(report, replays)
-    replayed = any(own.was_replayed and own.placement is None for own in report.explanations)
-    doubts = [_UNKNOWN_RULES_NOTE] * bool(replayed and snapshot.unknown_in(Pod))
+    replayed = any(
+        explanation.was_replayed and explanation.placement is None
+        for explanation in report.explanations
+    )
+    doubts = [_UNKNOWN_RULES_NOTE] if replayed and snapshot.unknown_in(Pod) else []
     doubts += _unread_claims(report, snapshot)
     return replace(report, notes=(*report.notes, *doubts, *snapshot.warnings))
 
 
 def _unread_claims(report: WhyReport, snapshot: Snapshot) -> Iterator[str]:
     """Yield a note if the answer is about all nodes, although a volume may allow only some."""
-    own = report.featured
-    if own is None or own.situation not in FITS_NO_NODE or own.diagnosis.code == "kinds-not-read":
+    featured = report.featured
+    if (
+        featured is None
+        or featured.situation not in FITS_NO_NODE
+        or featured.diagnosis.code == "kinds-not-read"
+    ):
         return
-    pod = snapshot.all(Pod)[own.pod.key]
+    pod = snapshot.all(Pod)[featured.pod.key]
     names = filter(None, (claim_name(pod, volume) for volume in pod.spec.volumes))
     lost = [n for n in names if not snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{n}")]
     if lost and not snapshot.read(PersistentVolumeClaim, pod.namespace):
@@ -187,7 +194,7 @@ def admissions_of(replays: AllReplays) -> Admissions | None:
 def _find_target(
     snapshot: Snapshot, target: str, namespace: str | None, admissions: Admissions | None
 ) -> Object | ResourcePods | list[Queued]:
-    """Find a pod or any object with pods, or else what only Kueue knows: a Workload, or its owner."""
+    """Find a pod or any object with pods, or what only Kueue knows: a Workload, or its owner."""
     try:
         return (
             find_other_subject(snapshot, target, namespace)
@@ -262,7 +269,10 @@ def _why_pending(question: WhyQuestion, replays: AllReplays) -> WhyReport:
     stored = snapshot.get(Namespace, namespace or "")
     if stored is not None and stored.metadata.deletion_timestamp:
         notes += (
-            f"namespace {namespace} is being deleted. To see what holds it, ask about ns/{namespace}",
+            (
+                f"namespace {namespace} is being deleted. "
+                f"To see what holds it, ask about ns/{namespace}"
+            ),
         )
     return replace(
         report,
@@ -324,7 +334,10 @@ def _explain_all(
 
 
 def _groups(explained: Iterable[tuple[Pod, Explained]]) -> list[list[tuple[Pod, Explained]]]:
-    """Group the pods that are Pending for the same reasons. Each group is sorted by the pods' keys."""
+    """Group the pods that are Pending for the same reasons.
+
+    Each group is sorted by the pods' keys.
+    """
     groups: dict[object, list[tuple[Pod, Explained]]] = {}
     for pod, result in explained:
         groups.setdefault(_grouping_key(result.explanation), []).append((pod, result))

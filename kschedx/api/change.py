@@ -16,37 +16,37 @@ def fingerprint(item: Struct) -> str:
     return hashlib.sha256(msgspec.json.encode(item, order="sorted")).hexdigest()[:10]
 
 
-def carry_over(before: T, after: T, own: T) -> T:
+def carry_over(before: T, after: T, current: T) -> T:
     """Return `own` with the changes that lead from `before` to `after`, and its other differences.
 
     Maps are compared by key, and lists by the names of their items or else as sets.
     """
     if before == after:
-        return own
-    if own == before:
+        return current
+    if current == before:
         return after
-    return cast("T", _merge(before, after, own))
+    return cast("T", _merge(before, after, current))
 
 
-def _merge(before: Any, after: Any, own: Any) -> Any:
-    if isinstance(own, Struct) and isinstance(after, Struct):
-        before = type(own)() if before is None else before
-        values = zip(*map(msgspec.structs.astuple, (before, after, own)), strict=True)
+def _merge(before: Any, after: Any, current: Any) -> Any:
+    if isinstance(current, Struct) and isinstance(after, Struct):
+        before = type(current)() if before is None else before
+        values = zip(*map(msgspec.structs.astuple, (before, after, current)), strict=True)
         merged = (carry_over(*each) for each in values)
-        return type(own)(**dict(zip(own.__struct_fields__, merged, strict=True)))
-    if isinstance(own, dict):
-        kept = {key: value for key, value in own.items() if key in after or key not in before}
+        return type(current)(**dict(zip(current.__struct_fields__, merged, strict=True)))
+    if isinstance(current, dict):
+        kept = {key: value for key, value in current.items() if key in after or key not in before}
         for key, value in after.items():
             if key in kept:
                 kept[key] = carry_over(before.get(key), value, kept[key])
             elif before.get(key) != value:
                 kept[key] = value
         return kept
-    if not isinstance(own, tuple):
+    if not isinstance(current, tuple):
         return after
-    if all(getattr(item, "name", "") for item in (*before, *after, *own)):
-        old, new, mine = ({item.name: item for item in items} for items in (before, after, own))
+    if all(getattr(item, "name", "") for item in (*before, *after, *current)):
+        old, new, mine = ({item.name: item for item in items} for items in (before, after, current))
         merged_items = _merge(old, new, mine)
         return tuple(item for name, item in merged_items.items() if name in mine or name not in old)
-    items = [item for item in own if item in after or item not in before]
+    items = [item for item in current if item in after or item not in before]
     return (*items, *(item for item in after if item not in before and item not in items))

@@ -6,7 +6,10 @@ from typing import Final
 
 _HIDDEN: Final = "[hidden]"
 _MAX_CHARACTERS: Final = 8192
-_SECRET_WORD: Final = r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|sig(?:nature)?|credentials?|auth|sas|_session)"
+_SECRET_WORD: Final = (
+    r"(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|sig(?:nature)?"
+    r"|credentials?|auth|sas|_session)"
+)
 _SECRET_NAME: Final = r"(?:pass(?:word|wd|phrase)|secret|token|(?:api|_)key)"
 """The end of the name of a variable whose value follows after the word "value"."""
 _VALUE: Final = r"""(?:\\?"[^"]*"|'[^']*'|\S+)"""

@@ -1,4 +1,7 @@
-"""HorizontalPodAutoscaler. Upstream: api/autoscaling/v1 and v2 (v1.35.4), which share these fields."""
+"""HorizontalPodAutoscaler.
+
+Upstream: api/autoscaling/v1 and v2 (v1.35.4), which share these fields.
+"""
 
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int32

@@ -97,7 +97,7 @@ def patched(document: Any, patch: Iterable[Operation]) -> Any:
 
 
 def apply_patch(value: T, patch: Iterable[Operation]) -> T:
-    """Return a copy of an API value with the patch applied; the value itself if a path is missing."""
+    """Return a copy of an API value with the patch applied; unchanged if a path is missing."""
     document = patched(as_document(value), patch)
     return value if document is None else msgspec.convert(document, type(value))
 

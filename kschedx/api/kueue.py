@@ -41,9 +41,9 @@ class KueueStatus(Struct, frozen=True):
     conditions: tuple[KueueCondition, ...] = ()
 
     def condition(self, kind: str, status: str = "") -> KueueCondition | None:
-        for own in self.conditions:
-            if own.type == kind and status in ("", own.status):
-                return own
+        for condition in self.conditions:
+            if condition.type == kind and status in ("", condition.status):
+                return condition
         return None
 
 

@@ -82,7 +82,7 @@ class NodeCondition(Struct, frozen=True):
 
     def __post_init__(self) -> None:
         if self.message:  # the full text may quote anything
-            known = next((own for own in _NOT_READY_PHRASES if own in self.message), "")
+            known = next((phrase for phrase in _NOT_READY_PHRASES if phrase in self.message), "")
             force_setattr(self, "message", known)
 
 
@@ -111,7 +111,10 @@ class Node(Object, frozen=True, kw_only=True):
     @property
     def readiness(self) -> str:
         """The status of the condition Ready: "True", "False", "Unknown", or empty without it."""
-        return next((own.status for own in self.status.conditions if own.type == "Ready"), "")
+        return next(
+            (condition.status for condition in self.status.conditions if condition.type == "Ready"),
+            "",
+        )
 
     def with_cordon(self, *, unschedulable: bool) -> Self:
         """Return a cordoned or uncordoned copy of the node, with or without the taint for that."""
@@ -121,7 +124,7 @@ class Node(Object, frozen=True, kw_only=True):
         return replace(self, spec=replace(self.spec, unschedulable=unschedulable, taints=taints))
 
     def without_taint(self, taint: Taint) -> Self:
-        left = tuple(own for own in self.spec.taints if own != taint)
+        left = tuple(other for other in self.spec.taints if other != taint)
         return replace(self, spec=replace(self.spec, taints=left))
 
     def with_label(self, key: str, value: str) -> Self:

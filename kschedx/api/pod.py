@@ -94,10 +94,10 @@ class Container(Struct, frozen=True):
 
     def without_host_port(self, port: int, protocol: str) -> Self:
         kept = tuple(
-            replace(own, host_port=0)
-            if own.host_port == port and (own.protocol or "TCP") == protocol
-            else own
-            for own in self.ports
+            replace(exposed, host_port=0)
+            if exposed.host_port == port and (exposed.protocol or "TCP") == protocol
+            else exposed
+            for exposed in self.ports
         )
         return replace(self, ports=kept)
 
@@ -161,16 +161,16 @@ class Affinity(Struct, frozen=True):
     pod_anti_affinity: PodAffinity | None = None
 
     def without_required_nodes(self) -> Self:
-        own = self.node_affinity
-        return replace(self, node_affinity=own and replace(own, required=None))
+        affinity = self.node_affinity
+        return replace(self, node_affinity=affinity and replace(affinity, required=None))
 
     def with_accepted_value(self, key: str, value: str) -> Self:
         """Return a copy whose required node affinity also accepts this value for `key`."""
-        own = self.node_affinity
-        if own is None or own.required is None:
+        affinity = self.node_affinity
+        if affinity is None or affinity.required is None:
             return self
-        required = own.required.with_accepted_value(key, value)
-        return replace(self, node_affinity=replace(own, required=required))
+        required = affinity.required.with_accepted_value(key, value)
+        return replace(self, node_affinity=replace(affinity, required=required))
 
     def without_required_pods(self, topology_key: str, *, anti: bool) -> Self:
         """Return a copy without the required affinity or anti-affinity terms for this key."""
@@ -432,8 +432,8 @@ class PodStatus(Struct, frozen=True):
 
     def __post_init__(self) -> None:
         """Drop the conditions that Ready implies. That saves memory, as most pods are Ready."""
-        for own in self.conditions:
-            if own.type == "Ready" and own.status == "True":
+        for condition in self.conditions:
+            if condition.type == "Ready" and condition.status == "True":
                 kept = [other for other in self.conditions if other.type not in _PART_OF_READY]
                 force_setattr(self, "conditions", tuple(kept))
                 break
@@ -485,7 +485,7 @@ class Pod(Object, frozen=True, kw_only=True):
         if self.pending or self.terminal:
             return False
         if (reported := self.reports_ready) is None:
-            return not any(own.state.waiting for own in self.status.container_statuses)
+            return not any(status.state.waiting for status in self.status.container_statuses)
         return reported
 
     @property

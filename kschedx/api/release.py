@@ -47,8 +47,8 @@ class Release(Record):
 
     def since(self, minor: int, patch: int = 0) -> bool:
         """Return whether this release is 1.<minor>.<patch> or newer."""
-        own = math.inf if self.patch is None else self.patch
-        return (self.minor, own) >= (minor, patch)
+        known_patch = math.inf if self.patch is None else self.patch
+        return (self.minor, known_patch) >= (minor, patch)
 
     @property
     def version(self) -> str:

@@ -49,9 +49,14 @@ class NodeSelector(Struct, frozen=True):
     def with_accepted_value(self, key: str, value: str) -> Self:
         """Return a copy with `value` added to every "key in (...)" requirement for `key`."""
 
-        def widen(own: NodeSelectorRequirement) -> NodeSelectorRequirement:
-            lacks = (own.key, own.operator) == (key, IN) and value not in own.values
-            return replace(own, values=(*own.values, value)) if lacks else own
+        def widen(requirement: NodeSelectorRequirement) -> NodeSelectorRequirement:
+            lacks = (requirement.key, requirement.operator) == (
+                key,
+                IN,
+            ) and value not in requirement.values
+            return (
+                replace(requirement, values=(*requirement.values, value)) if lacks else requirement
+            )
 
         terms = tuple(
             replace(term, match_expressions=tuple(map(widen, term.match_expressions)))

@@ -77,7 +77,9 @@ def _private_part(path: tuple[str, ...]) -> tuple[str, ...]:
 
 
 def _is_plain(value: Any) -> bool:
-    return not any(isinstance(own, dict) for own in (value if isinstance(value, list) else [value]))
+    return not any(
+        isinstance(member, dict) for member in (value if isinstance(value, list) else [value])
+    )
 
 
 def shown(value: Any) -> str:

@@ -55,32 +55,40 @@ def catalogue(
     """
     node_pools = snapshot.all(NodePool).values()
     on_ec2: dict[tuple[Ec2Types, tuple[str, ...]], list[str]] = {}
-    for own in node_pools:
-        sold = PROVIDERS.get(own.provider, Provider()).ec2
+    for pool in node_pools:
+        sold = PROVIDERS.get(pool.provider, Provider()).ec2
         if sold is not None and not snapshot.redacted:
-            on_ec2.setdefault((sold, _zones(own, snapshot)), []).append(own.name)
+            on_ec2.setdefault((sold, _zones(pool, snapshot)), []).append(pool.name)
     if given:
         domains = {sold.domain for sold, _ in on_ec2}
         return Catalogue(
-            tuple(parse_instance_type(_with_label_domains(own, domains)) for own in given),
+            tuple(
+                parse_instance_type(_with_label_domains(instance_type, domains))
+                for instance_type in given
+            ),
             "from your file",
         )
     used = _types_in_use(snapshot)
-    others = {own.name for own in node_pools}.difference(*on_ec2.values())
+    others = {node_pool.name for node_pool in node_pools}.difference(*on_ec2.values())
     types = [
         replace(
-            _parse_offered(_with_reported_capacity(own, used[own.name]), sold, zones)
-            if own.name in used
-            else _offered_types(ec2, sold, zones)[own.name],
+            _parse_offered(
+                _with_reported_capacity(instance_type, used[instance_type.name]), sold, zones
+            )
+            if instance_type.name in used
+            else _offered_types(ec2, sold, zones)[instance_type.name],
             node_pools=tuple(names),
         )
-        for own in (ec2() if on_ec2 else ())
+        for instance_type in (ec2() if on_ec2 else ())
         for (sold, zones), names in on_ec2.items()
-        if own.name in _offered_types(ec2, sold, zones)
+        if instance_type.name in _offered_types(ec2, sold, zones)
     ]
     if others:
         pools = tuple(sorted(others))
-        types += (parse_instance_type(replace(own, node_pools=pools)) for own in used.values())
+        types += (
+            parse_instance_type(replace(instance_type, node_pools=pools))
+            for instance_type in used.values()
+        )
     source = "EC2's, with prices of us-east-1" if on_ec2 else "those of the nodes in the snapshot"
     return Catalogue(tuple(types), source, frozenset(others))
 
@@ -89,11 +97,17 @@ def catalogue(
 def _offered_types(
     ec2: Callable[[], Iterable[InstanceType]], sold: Ec2Types, zones: tuple[str, ...]
 ) -> Mapping[str, ParsedInstanceType]:
-    return {own.name: _parse_offered(own, sold, zones) for own in ec2() if _is_offered(own, sold)}
+    return {
+        instance_type.name: _parse_offered(instance_type, sold, zones)
+        for instance_type in ec2()
+        if _is_offered(instance_type, sold)
+    }
 
 
 def _parse_offered(item: InstanceType, sold: Ec2Types, zones: Sequence[str]) -> ParsedInstanceType:
-    offerings = (replace(own, zone=zone) for own in item.offerings for zone in zones or ("",))
+    offerings = (
+        replace(offering, zone=zone) for offering in item.offerings for zone in zones or ("",)
+    )
     item = replace(_with_provider_settings(item, sold), offerings=tuple(offerings))
     return parse_instance_type(item)
 

@@ -125,7 +125,7 @@ class NodeGroup(Record):
             size = node.allocatable.get(CPU), node.labels.get(INSTANCE_TYPE)
             taints = frozenset((t.key, t.value, t.effect) for t in lasting_taints(node.node))
             kinds.setdefault(node.labels.get(ZONE, ""), {}).setdefault((size, taints), node)
-        return {zone: list(own.values()) for zone, own in kinds.items()}
+        return {zone: list(nodes_by_kind.values()) for zone, nodes_by_kind in kinds.items()}
 
 
 def node_groups(cluster: ClusterView) -> list[NodeGroup]:
@@ -233,11 +233,11 @@ class NodeGroupAnswers:
         ordered: list[AddedNode] = []
         names = new_names(cluster)
         waiting = [pod for pod in pods if not self._stopped and not _why_ignored(pod)]
-        for pod in sorted(waiting, key=lambda own: (-(own.spec.priority or 0), own.key)):
-            for place, own in enumerate(ordered):
-                if self._fits(pod, own.node.name, cluster):
-                    ordered[place] = replace(own, pods=(*own.pods, pod.key))
-                    cluster = cluster.with_objects([pod.with_spec(node_name=own.node.name)])
+        for pod in sorted(waiting, key=lambda queued: (-(queued.spec.priority or 0), queued.key)):
+            for place, added in enumerate(ordered):
+                if self._fits(pod, added.node.name, cluster):
+                    ordered[place] = replace(added, pods=(*added.pods, pod.key))
+                    cluster = cluster.with_objects([pod.with_spec(node_name=added.node.name)])
                     break
             else:
                 name = next(names)
@@ -313,8 +313,8 @@ class NodeGroupAnswers:
             good = join_names([zone for zone in reasons if zone not in rejected], "or")
             return GroupAnswer(
                 group.name,
-                f"its next node may come in any of {format_count(len(reasons), 'zone')}, and the pod "
-                f"needs {good}",
+                f"its next node may come in any of {format_count(len(reasons), 'zone')}, "
+                f"and the pod needs {good}",
                 decided=False,
                 remedy="one node group for each zone",
             )
@@ -331,9 +331,15 @@ class NodeGroupAnswers:
         if pods[1:]:
             plan = plan_nodes(node, pods, self._cluster, self._scheduler)
             count, nodes = plan.count, format_count(plan.count, "more node")
-            effect = f"{nodes} then {agree(count, 'takes', 'take')} the {len(plan.placed)} pods that wait for that group."
+            effect = (
+                f"{nodes} then {agree(count, 'takes', 'take')} the {len(plan.placed)} "
+                "pods that wait for that group."
+            )
             if plan.is_estimate:
-                effect = f"The requests of the {len(pods)} pods that wait for that group need at least {nodes}."
+                effect = (
+                    f"The requests of the {len(pods)} pods that wait for "
+                    f"that group need at least {nodes}."
+                )
         edit = RaiseGroupMaximum(group.name, group.size + count)
         result = f"fits a new node from {CLUSTER_AUTOSCALER}"
         return edit, Fix(

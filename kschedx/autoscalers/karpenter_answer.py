@@ -136,9 +136,12 @@ class KarpenterAnswers:
         limits = SearchLimits(max_fixes=1, max_trials=_MAX_PLANNED_PODS // max(waiting, 1))
         answers = tuple(self._answers(planned, pod, snapshot, limits if with_fixes else None))
         stopped = (
-            f"the search stopped at its limit, so a larger change of NodePool {own.name} may help"
-            for own in answers
-            if own.limit_hit
+            (
+                "the search stopped at its limit, "
+                f"so a larger change of NodePool {answer.name} may help"
+            )
+            for answer in answers
+            if answer.limit_hit
         )
         return replace(base, answers=answers, notes=(*base.notes, *stopped))
 
@@ -150,20 +153,24 @@ class KarpenterAnswers:
         """
         snapshot = self._cluster.snapshot
         planned = self._plan(snapshot.with_objects(map(_mark_unschedulable, pods)))
-        healthy = {own.name for own in snapshot.all(NodePool).values() if not launch_failure(own)}
+        healthy = {
+            pool.name for pool in snapshot.all(NodePool).values() if not launch_failure(pool)
+        }
         names = new_names(self._cluster)
         made = [
-            (node_of(own, next(names)), own.pods)
-            for own in planned.new
-            if own.template.name in healthy
+            (node_of(node, next(names)), node.pods)
+            for node in planned.new
+            if node.template.name in healthy
         ]
         made += [
-            (node_of_claim(own.claim), list(planned.existing[own.name]))
-            for own in state_nodes(snapshot)
-            if own.node is None and own.claim is not None and own.name in planned.existing
-            if own.labels.get(NODE_POOL) in healthy
+            (node_of_claim(node.claim), list(planned.existing[node.name]))
+            for node in state_nodes(snapshot)
+            if node.node is None and node.claim is not None and node.name in planned.existing
+            if node.labels.get(NODE_POOL) in healthy
         ]
-        return [AddedNode(node, node, tuple(pod.key for pod in own)) for node, own in made]
+        return [
+            AddedNode(node, node, tuple(pod.key for pod in its_pods)) for node, its_pods in made
+        ]
 
     @cached_property
     def _current_plan(self) -> Plan:
@@ -186,7 +193,7 @@ class KarpenterAnswers:
         """Return the node or NodeClaim that is still starting and is expected to take the pod."""
         name = _expected_on(planned, pod)
         nodes = state_nodes(self._cluster.snapshot) if name else ()
-        return next((own for own in nodes if own.name == name and not own.initialized), None)
+        return next((node for node in nodes if node.name == name and not node.initialized), None)
 
     def _notes(self, planned: Plan, pod: Pod) -> Iterator[str]:
         reasons = planned.refusals_of(pod).values()
@@ -195,7 +202,10 @@ class KarpenterAnswers:
         ):
             yield f"instance types: {self._catalogue.source}"
         if planned.waits_for_launch:
-            yield "Karpenter makes no other node until the cloud has answered for its newest NodeClaim"
+            yield (
+                "Karpenter makes no other node until the cloud has "
+                "answered for its newest NodeClaim"
+            )
         if any(
             isinstance(reason, NoInstanceType)
             and not (
@@ -276,11 +286,11 @@ class KarpenterAnswers:
         )
 
     def _adds_node_if_free(self, name: str, pod: Pod, snapshot: Snapshot) -> bool:
-        """Return whether the NodePool would add a node for the pod if it were Ready and had no limits."""
+        """Return whether the NodePool would add a node for the pod, if Ready and without limits."""
         known = self._served_if_free if snapshot is self._cluster.snapshot else {}
         if name not in known:
             node_pool = snapshot.all(NodePool)[name]
-            conditions = tuple(Condition(own, "True") for own in READY_CONDITIONS)
+            conditions = tuple(Condition(condition, "True") for condition in READY_CONDITIONS)
             free = replace(
                 node_pool,
                 spec=replace(node_pool.spec, limits={}),
@@ -288,7 +298,7 @@ class KarpenterAnswers:
             )
             nodes = self._plan(snapshot.with_objects((free,))).new
             known[name] = {
-                each.key for own in nodes if own.template.name == name for each in own.pods
+                each.key for node in nodes if node.template.name == name for each in node.pods
             }
         return pod.key in known[name]
 
@@ -346,9 +356,12 @@ def _may_offer(resource: str, amount: int, template: Template) -> bool:
 
 def _mark_unschedulable(pod: Pod) -> Pod:
     conditions, mark = pod.status.conditions, _UNSCHEDULABLE
-    if any(PodCondition(own.type, own.status, own.reason) == mark for own in conditions):
+    if any(
+        PodCondition(condition.type, condition.status, condition.reason) == mark
+        for condition in conditions
+    ):
         return pod
-    others = (own for own in conditions if own.type != mark.type)
+    others = (condition for condition in conditions if condition.type != mark.type)
     return replace(pod, status=replace(pod.status, conditions=(*others, mark)))
 
 
@@ -359,7 +372,7 @@ def _new_node(node: PlannedNode, pod: Pod) -> NewNode:
         f"NodePool {node.template.name}",
         tuple(machine.name for machine in machines),
         0.0 if price == UNPRICED else price,
-        tuple(sorted(own.key for own in node.pods if own.key != pod.key)),
+        tuple(sorted(other.key for other in node.pods if other.key != pod.key)),
     )
 
 
@@ -397,7 +410,9 @@ def launch_failure(node_pool: NodePool) -> str:
     Upstream: pkg/controllers/nodeclaim/lifecycle/liveness.go updateNodePoolRegistrationHealth.
     """
     conditions = node_pool.status.conditions
-    health = next((own for own in conditions if own.type == REGISTRATION_HEALTHY), None)
+    health = next(
+        (condition for condition in conditions if condition.type == REGISTRATION_HEALTHY), None
+    )
     if health is None or health.status != "False":
         return ""
     if health.reason == REGISTRATION_FAILED:
@@ -464,8 +479,14 @@ def _higher_limits(
     limits = template.node_pool.spec.limits
     if any(milli(limits[name]) == 0 for name in left):
         return  # somebody has switched the NodePool off
-    large = (own for own in template.machines if room.fits(request.needs, own.allocatable))
-    sizes = sorted(large, key=lambda own: (own.capacity.get(CPU, 0), own.name))
+    large = (
+        instance_type
+        for instance_type in template.machines
+        if room.fits(request.needs, instance_type.allocatable)
+    )
+    sizes = sorted(
+        large, key=lambda instance_type: (instance_type.capacity.get(CPU, 0), instance_type.name)
+    )
     higher = (
         tuple(
             (name, room.to_quantity(name, milli(limits[name]) + machine.capacity[name] - rest))
@@ -474,4 +495,6 @@ def _higher_limits(
         )
         for machine in sizes
     )
-    yield from (RaiseNodePoolLimit(template.name, own) for own in dict.fromkeys(higher) if own)
+    yield from (
+        RaiseNodePoolLimit(template.name, raised) for raised in dict.fromkeys(higher) if raised
+    )

@@ -1,6 +1,7 @@
 """CEL's durations and timestamps.
 
-Upstream: cel-go common/types/duration.go, timestamp.go, overflow.go (v0.26.0); Go time.ParseDuration.
+Upstream: cel-go common/types/duration.go, timestamp.go, overflow.go (v0.26.0); Go
+time.ParseDuration.
 Differences: a timestamp forgets its time zone; functions with a time zone are not evaluated.
 """
 

@@ -82,7 +82,7 @@ def fits_int64(number: int) -> bool:
 
 
 def is_valid(parse: Callable[..., object]) -> Callable[..., bool]:
-    """Turn a function that parses, such as quantity(), into one that tests, such as isQuantity()."""
+    """Turn a parsing function, such as quantity(), into a test, such as isQuantity()."""
 
     def test(*args: object) -> bool:
         try:

@@ -86,8 +86,8 @@ def check(
         _finding_option(
             "--base",
             metavar="PATH",
-            help="The manifests that were applied last: remove what only they have, and report only "
-            "what the change makes worse. Repeatable.",
+            help="The manifests that were applied last: remove what only they have, "
+            "and report only what the change makes worse. Repeatable.",
         ),
     ] = None,
     prune: Annotated[
@@ -195,8 +195,8 @@ def check(
     namespace: Annotated[
         str | None,
         namespace_option(
-            help="The namespace for objects that do not state one. Default: that of the context, or "
-            "default.",
+            help="The namespace for objects that do not state one. Default: "
+            "that of the context, or default.",
         ),
     ] = None,
     output: Annotated[
@@ -285,8 +285,10 @@ def _with_options(report: "CheckReport", options: Sequence[str]) -> "CheckReport
     from kschedx.api.record import replace
 
     findings = (
-        replace(own, command=f"{own.command} {shlex.join(options)}") if own.command else own
-        for own in report.findings
+        replace(finding, command=f"{finding.command} {shlex.join(options)}")
+        if finding.command
+        else finding
+        for finding in report.findings
     )
     return replace(report, findings=tuple(findings)) if options else report
 

@@ -38,8 +38,8 @@ def options_for_other_input(inputs: Sequence[str], dropped: Sequence[str]) -> tu
             options[-1].append(word)
         elif word not in (*inputs, "--"):
             options.append([word])
-    kept = (own for own in options if own[0].partition("=")[0] not in dropped)
-    return tuple(word for own in kept if all(map(_is_repeatable, own)) for word in own)
+    kept = (option for option in options if option[0].partition("=")[0] not in dropped)
+    return tuple(word for words in kept if all(map(_is_repeatable, words)) for word in words)
 
 
 def repeatable_arguments() -> tuple[str, ...]:

@@ -64,7 +64,7 @@ def complete_workload(context: typer.Context, incomplete: str) -> list[str]:
         return _workload_kinds(incomplete) + _operated_kinds(incomplete)
     # "pg" is short for Volcano's PodGroup, and for Zalando's postgresql.
     kinds = (kind, *(other for other in OPERATED if word in other.short and other is not kind))
-    names = [own for each in kinds for own in _names(context, each.type)]
+    names = [candidate for each in kinds for candidate in _names(context, each.type)]
     return [f"{word}/{match}" for match in _matching_names(context, names, name)]
 
 
@@ -76,7 +76,7 @@ def _workload_kinds(incomplete: str, *more: str) -> list[str]:
 
 
 def _operated_kinds(incomplete: str) -> list[str]:
-    """Return the prefixes of operators' resources, such as "kafka/", that start with the typed text."""
+    """Return the prefixes of operators' resources, such as "kafka/", that match the typed text."""
     from kschedx.snapshot.kinds import OPERATED
 
     return _matching((f"{kind.kind.lower()}/" for kind in OPERATED if kind.listed), incomplete)

@@ -127,7 +127,10 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
 
 
 _SWITCH_SECONDS = 0.0005
-"""How soon a request gets the interpreter back from the imports. Python's default is 10 times that."""
+"""How soon a request gets the interpreter back from the imports.
+
+Python's default is 10 times that.
+"""
 
 
 @contextmanager
@@ -147,7 +150,8 @@ def _importing_the_answer() -> Iterator[None]:
 class HeadStart:
     """A PodListener that builds the view of the cluster while a long list of pods arrives.
 
-    The API server writes such a list more slowly than kschedx decodes it, so there is time to spare.
+    The API server writes such a list more slowly than kschedx decodes it, so there is time to
+    spare.
     """
 
     def __init__(self, request: "SchedulerChoice") -> None:

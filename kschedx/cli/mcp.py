@@ -40,7 +40,10 @@ def mcp(
         raise KschedxError(
             "mcp-not-installed",
             "kschedx mcp needs the MCP SDK, which is not installed",
-            hint="install kschedx from its repository with the extra mcp: pipx install --force '.[mcp]'",
+            hint=(
+                "install kschedx from its repository with the extra mcp: "
+                "pipx install --force '.[mcp]'"
+            ),
         )
     cluster = Rereader(sources, display, autoscaler)
     if sys.stdin.isatty() and not display.quiet:

@@ -207,8 +207,8 @@ class Sources(NamedTuple):
         scheduler_option(
             "--scheduler",
             metavar="NAME",
-            help="The scheduler to replay: kube, volcano, or legacy for kube-scheduler 1.11. Default: "
-            "the one that the pod's schedulerName selects.",
+            help="The scheduler to replay: kube, volcano, or legacy for kube-scheduler 1.11. "
+            "Default: the one that the pod's schedulerName selects.",
         ),
     ] = None
     k8s_version: Annotated[

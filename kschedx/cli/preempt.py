@@ -49,8 +49,8 @@ def preempt(
 
     Lists the pods that the scheduler would evict on each node, which node it would choose and why,
     and what happens to the evicted pods. If it would evict none, names the lowest PriorityClass
-    with which it would, or says why none helps. For a job that waits for Kueue, such as job/train, it
-    names the workloads that Kueue would evict.
+    with which it would, or says why none helps. For a job that waits for Kueue, such as job/train,
+    it names the workloads that Kueue would evict.
 
     Examples:
       kschedx preempt prod/api-7

@@ -18,10 +18,10 @@ def queues(
 ) -> int:
     """List the queues of Volcano and of Kueue.
 
-    Shows for each Volcano queue its weight, what it deserves, has, asks for and may have at most, and how
-    many PodGroups run in it, wait to start (Inqueue) or wait to be admitted (Pending). For each
-    ClusterQueue of Kueue it shows the quota, what is used, borrowed and free, and how many wait.
-    With -n, it shows only the ClusterQueues that the LocalQueues of that namespace name.
+    Shows for each Volcano queue its weight, what it deserves, has, asks for and may have at most,
+    and how many PodGroups run in it, wait to start (Inqueue) or wait to be admitted (Pending). For
+    each ClusterQueue of Kueue it shows the quota, what is used, borrowed and free, and how many
+    wait. With -n, it shows only the ClusterQueues that the LocalQueues of that namespace name.
 
     Examples:
       kschedx queues

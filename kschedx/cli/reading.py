@@ -182,7 +182,7 @@ def _prepare(
     snapshot = apply_server_defaults(snapshot, release_of(request, snapshot.version))
     snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
     maps = snapshot.all(ConfigMap).values()
-    settings = next((own for own in maps if own.name == CONFIG_MAP), None)
+    settings = next((config_map for config_map in maps if config_map.name == CONFIG_MAP), None)
     request = replace(request, volcano_settings=settings, other_names=tuple(other_names(snapshot)))
     return snapshot, set_up(request, snapshot.version)
 

@@ -110,7 +110,10 @@ def simulate_upgrade(
         str | None,
         typer.Argument(
             metavar="KIND/NAME",
-            help="A workload or an operator's resource, such as sts/db, deploy/prod/web or cluster/pg.",
+            help=(
+                "A workload or an operator's resource, such as sts/db, "
+                "deploy/prod/web or cluster/pg."
+            ),
             autocompletion=complete_workload,
             show_default=False,
         ),
@@ -141,7 +144,10 @@ def simulate_upgrade(
         _change_option(
             "--to",
             metavar="PATH",
-            help="Apply this manifest, as kubectl apply or helm upgrade does, with all workloads in it.",
+            help=(
+                "Apply this manifest, as kubectl apply or helm upgrade does, "
+                "with all workloads in it."
+            ),
         ),
     ] = None,
     base: Annotated[
@@ -201,7 +207,8 @@ def simulate_upgrade(
 
     Replays the controllers, the kubelets and the scheduler step by step, together with the pods
     that wait for free resources. Without a change option, a rollout that is under way is continued;
-    otherwise the workload is restarted, as with kubectl rollout restart. Exits with code 1 if the rollout gets stuck in any order of events.
+    otherwise the workload is restarted, as with kubectl rollout restart. Exits with code 1 if the
+    rollout gets stuck in any order of events.
 
     Examples:
       kschedx simulate-upgrade sts/db

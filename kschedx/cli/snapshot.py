@@ -54,16 +54,17 @@ def snapshot(
         bool,
         typer.Option(
             "--plain",
-            help="Save pods and nodes as ordinary objects, for kubectl or jq. By default, a cluster "
-            "with more than 10,000 pods gets compact tables, which only kschedx reads.",
+            help="Save pods and nodes as ordinary objects, for kubectl or jq. "
+            "By default, a cluster with more than 10,000 pods gets compact tables, "
+            "which only kschedx reads.",
         ),
     ] = False,
     sources: Sources,
     namespace: Annotated[
         str | None,
         namespace_option(
-            help="The namespace to save if you may not read the whole cluster. Default: that of the "
-            "context.",
+            help="The namespace to save if you may not read the whole cluster. "
+            "Default: that of the context.",
         ),
     ] = None,
     output: Output = OutputFormat.TEXT,

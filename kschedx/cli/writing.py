@@ -61,7 +61,10 @@ def write_report(
 
 
 def write_fix(report: Any, number: int, output: PageFormat, arguments: Sequence[str] = ()) -> None:
-    """Write one fix as a script or as patches. Raises KschedxError if the report has no such fix."""
+    """Write one fix as a script or as patches.
+
+    Raises KschedxError if the report has no such fix.
+    """
     if output is PageFormat.TEXT:
         from kschedx.render.text.fixes import render_fix
         from kschedx.reports.printable import printable_report

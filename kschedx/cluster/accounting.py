@@ -425,8 +425,8 @@ def counted_requests(
 ) -> Amounts:
     """Return the pod's requests for the resources that the scheduler tracks.
 
-    The result is shared, so do not modify it. With `scoring_defaults`, missing requests get the defaults
-    that scoring uses.
+    The result is shared, so do not modify it. With `scoring_defaults`, missing requests get the
+    defaults that scoring uses.
     """
     if accounting.like_1_11:
         return _count_requests_1_11(pod, with_init_containers=not use_status)
@@ -497,18 +497,23 @@ def _sum_rounded(shape: tuple[tuple[tuple[str, Quantity], ...], ...]) -> Amounts
     """
     total: dict[str, int] = {}
     for container in shape:
-        _add(total, {name: amount(name, own) for name, own in container if is_tracked(name)})
+        _add(
+            total,
+            {name: amount(name, quantity) for name, quantity in container if is_tracked(name)},
+        )
     return total
 
 
 def _quantities_in_spec(pod: Pod, resource: str) -> list[Quantity]:
     """Return every request and overhead for this resource in the pod's spec."""
     spec = pod.spec
-    lists = [own.resources.requests for own in (*spec.containers, *spec.init_containers)]
+    lists = [
+        container.resources.requests for container in (*spec.containers, *spec.init_containers)
+    ]
     lists.append(spec.overhead)
     if spec.resources is not None:
         lists.append(spec.resources.requests)
-    return [own[resource] for own in lists if resource in own]
+    return [amounts[resource] for amounts in lists if resource in amounts]
 
 
 def nonzero_requests(pod: Pod, accounting: Accounting) -> tuple[int, int]:

@@ -154,7 +154,7 @@ def required_anti_terms(
     AffinityTerms that contains it).
     """
     return LabelIndex(
-        ((term, own), required_label_of(term.selector))
-        for own in affinities
-        for term in own.required_anti
+        ((term, terms), required_label_of(term.selector))
+        for terms in affinities
+        for term in terms.required_anti
     )

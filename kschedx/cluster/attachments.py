@@ -94,9 +94,10 @@ class AttachedElsewhere(Record):
     pod_count: int
     """Number of pods that use the volume on the node that it is attached to."""
     driver: str = ""
-    """Name of the volume's driver, set only if the snapshot does not show whether it attaches volumes.
+    """Name of the volume's driver, if the snapshot does not show whether it attaches volumes.
 
-    That is so without CSIDriver objects, and for a new volume of a provisioner that no object names.
+    That is so without CSIDriver objects, and for a new volume of a provisioner that no object
+    names.
     """
 
     @published

@@ -27,7 +27,7 @@ def by_namespace(budgets: Iterable[PodDisruptionBudget]) -> dict[str, LabelIndex
             continue
         parsed = f"{budget.namespace}/{budget.name}", budget, selector
         found.setdefault(budget.namespace, []).append((parsed, required_label_of(selector)))
-    return {namespace: LabelIndex(own) for namespace, own in found.items()}
+    return {namespace: LabelIndex(of_namespace) for namespace, of_namespace in found.items()}
 
 
 class BudgetIndex:
@@ -53,8 +53,8 @@ class BudgetIndex:
         shape = namespace, *labels, *labels.values()  # that of its siblings, too
         known = self._cache.get(shape)
         if known is None:
-            own = self._selectors[namespace].candidates(labels)
-            known = [key for key, _, selector in own if selector.matches(labels)]
+            candidates = self._selectors[namespace].candidates(labels)
+            known = [key for key, _, selector in candidates if selector.matches(labels)]
             self._cache[shape] = known
         return known
 

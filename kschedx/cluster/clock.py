@@ -123,8 +123,8 @@ def age_of(timestamp: str | None, calendar: Calendar) -> int | None:
 def latest_time(snapshot: Snapshot) -> Calendar:
     """Return a Calendar that starts at the time when the snapshot was taken.
 
-    If that time is unknown, use the newest timestamp of any pod, event, Lease or node heartbeat. This
-    is a close estimate, because kubelets report at least every five minutes.
+    If that time is unknown, use the newest timestamp of any pod, event, Lease or node heartbeat.
+    This is a close estimate, because kubelets report at least every five minutes.
     """
     if snapshot.taken_at:
         return Calendar.of(snapshot)

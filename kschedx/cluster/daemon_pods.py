@@ -184,16 +184,18 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
         owner = view.pod.metadata.controller
         if owner is not None and owner.kind == "Node":
             pod = view.pod.as_replacement()
-            own = replace(owner, name=node.name, uid=node.metadata.uid)
+            of_node = replace(owner, name=node.name, uid=node.metadata.uid)
             name = f"{pod.name.removesuffix(f'-{like.name}')}-{node.name}"
-            metadata = replace(pod.metadata, name=name, owner_references=(own,))
+            metadata = replace(pod.metadata, name=name, owner_references=(of_node,))
             yield replace(pod, metadata=metadata)
 
 
 def default_requests_to_limits(container: Container) -> Container:
     """Default the container's missing requests to its limits, as the API server does."""
-    own = container.resources
-    return replace(container, resources=replace(own, requests={**own.limits, **own.requests}))
+    stated = container.resources
+    return replace(
+        container, resources=replace(stated, requests={**stated.limits, **stated.requests})
+    )
 
 
 def _set_of(pod: Pod) -> str:

@@ -31,7 +31,8 @@ STALE_SECONDS: Final = 1800
 _WRAPPING: Final = lazy_compile(
     r"\(combined from similar events\): |rpc error: code = \w+ |desc = "
     r'|Failed to create pod sandbox: |failed to setup network for sandbox "\w*": '
-    r"|[Pp]od didn't trigger scale-up[^:]*: |Failed to schedule pod, |daemonset overhead=\{[^}]*\}, "
+    r"|[Pp]od didn't trigger scale-up[^:]*: "
+    r"|Failed to schedule pod, |daemonset overhead=\{[^}]*\}, "
 )
 """Matches boilerplate around the real error in an event, such as "rpc error: code = Unknown"."""
 _GO_VALUE: Final = lazy_compile(r"(?<![^\s:,({])[&*\w.\[\]]*[.\]]\w+\{[^{}]*\}")
@@ -99,7 +100,7 @@ class Reported(Record):
 
     def phrase(self, *meanings: Meaning) -> Phrase | None:
         """Return the most specific phrase in the message with one of these meanings, or None."""
-        return next((own for own in self.phrases if own.meaning in meanings), None)
+        return next((phrase for phrase in self.phrases if phrase.meaning in meanings), None)
 
     @property
     def is_verbatim(self) -> bool:
@@ -191,7 +192,10 @@ class Reported(Record):
 
 
 def _shorter_value(value: re.Match[str]) -> str:
-    """Drop a value in braces that is only data, such as a list of paths. One with an error stays."""
+    """Drop a value in braces that is only data, such as a list of paths.
+
+    One with an error stays.
+    """
     return value[0] if ": " in value[0] or "':" in value[0] else "{...}"
 
 
@@ -257,7 +261,9 @@ def latest_event(snapshot: Snapshot, item: Object, *reasons: str) -> Reported | 
 @cached_for_last
 def _by_object(events: Mapping[str, Event]) -> dict[tuple[str, str, str], list[Event]]:
     found: dict[tuple[str, str, str], list[Event]] = {}
-    for event in sorted(events.values(), key=lambda own: (own.seen_at, own.name), reverse=True):
+    for event in sorted(
+        events.values(), key=lambda reported: (reported.seen_at, reported.name), reverse=True
+    ):
         about = event.involved_object
         found.setdefault((about.kind, about.namespace, about.name), []).append(event)
     return found

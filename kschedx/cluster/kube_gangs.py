@@ -30,17 +30,17 @@ def gang_of(pod: Pod, snapshot: Snapshot) -> KubeGang | None:
     policy: GroupPolicy | None = None
     condition = ""
     if group is not None:
-        own, resource = group.pod_group_name or "", "podgroups.scheduling.k8s.io"
-        name, read = f"PodGroup {own}", snapshot.read(KubePodGroup, pod.namespace)
-        if found := snapshot.get(KubePodGroup, f"{pod.namespace}/{own}"):
+        declared, resource = group.pod_group_name or "", "podgroups.scheduling.k8s.io"
+        name, read = f"PodGroup {declared}", snapshot.read(KubePodGroup, pod.namespace)
+        if found := snapshot.get(KubePodGroup, f"{pod.namespace}/{declared}"):
             failed = (each for each in found.status.conditions if each.status == "False")
             policy = found.spec.scheduling_policy
             condition = next((each.message or each.reason for each in failed), "")
     elif workload is not None:
-        own, resource = workload.name, "workloads.scheduling.k8s.io"
-        name = f"group {workload.pod_group} of Workload {own}"
+        declared, resource = workload.name, "workloads.scheduling.k8s.io"
+        name = f"group {workload.pod_group} of Workload {declared}"
         read = snapshot.read(KubeWorkload, pod.namespace)
-        holder = snapshot.get(KubeWorkload, f"{pod.namespace}/{own}")
+        holder = snapshot.get(KubeWorkload, f"{pod.namespace}/{declared}")
         groups = holder.spec.pod_groups if holder is not None else ()
         policy = next((each.policy for each in groups if each.name == workload.pod_group), None)
     else:
@@ -51,15 +51,15 @@ def gang_of(pod: Pod, snapshot: Snapshot) -> KubeGang | None:
         count = policy.gang.min_count
         return KubeGang(name, resource, exists=True, min_count=count, condition=condition)
     # Older snapshots lack the name, and a live cluster's groups are read only for existing pods.
-    known = read and own and pod.metadata.uid
-    return KubeGang(name if own else "a group", resource, False if known else None)
+    known = read and declared and pod.metadata.uid
+    return KubeGang(name if declared else "a group", resource, False if known else None)
 
 
 def count_members(pod: Pod, snapshot: Snapshot) -> int:
     """Count the pods in this pod's group, including the pod itself but not finished pods."""
-    own = pod.spec.scheduling_group, pod.spec.workload_ref
+    references = pod.spec.scheduling_group, pod.spec.workload_ref
     return 1 + sum(
-        (other.spec.scheduling_group, other.spec.workload_ref) == own
+        (other.spec.scheduling_group, other.spec.workload_ref) == references
         and other.namespace == pod.namespace
         and other.name != pod.name
         and not other.terminal

@@ -56,8 +56,8 @@ def _saved_account(item: Object, snapshot: Snapshot) -> str | None:
             holder = workload
     facts = decode_annotation(holder, TEMPLATE_FACTS, TemplateFacts) or TemplateFacts()
     if holder is not item and (
-        not facts.changes or any(own.path == "serviceAccountName" for own in facts.changes)
+        not facts.changes or any(change.path == "serviceAccountName" for change in facts.changes)
     ):
         return None
-    uses = (own.partition("/")[2] for own in facts.uses if own.startswith("ServiceAccount/"))
+    uses = (used.partition("/")[2] for used in facts.uses if used.startswith("ServiceAccount/"))
     return next(uses, None)

@@ -26,8 +26,8 @@ def lasting_taints(node: Node) -> tuple[Taint, ...]:
     Temporary taints, such as "not-ready", are left out because a new, healthy node does not have
     them.
     """
-    taints = (own for own in node.spec.taints if not own.key.startswith(TEMPORARY))
-    return tuple([own for own in taints if not own.key.endswith(STARTING)])
+    taints = (taint for taint in node.spec.taints if not taint.key.startswith(TEMPORARY))
+    return tuple([taint for taint in taints if not taint.key.endswith(STARTING)])
 
 
 def is_per_node_label(key: str, node: Node, snapshot: Snapshot) -> bool:

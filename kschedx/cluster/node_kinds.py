@@ -55,8 +55,8 @@ def closed_control_plane(pod: Pod, cluster: ClusterView) -> set[str]:
     for key, values in wanted.items() if closed else ():
         having = (node for node in cluster.nodes.values() if key in node.labels)
         selected = {node.name for node in having if not values or node.labels[key] in values}
-        own = bool(selected) and selected <= closed and not key.endswith(INCIDENTAL_LABELS)
-        if own or key in CONTROL_PLANE:
+        is_reserved = bool(selected) and selected <= closed and not key.endswith(INCIDENTAL_LABELS)
+        if is_reserved or key in CONTROL_PLANE:
             return set()
     return closed
 

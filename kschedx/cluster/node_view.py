@@ -107,7 +107,13 @@ class NodeView:
     def scored_affinities(self) -> tuple[AffinityTerms, ...]:
         """The AffinityTerms of each pod that has terms other than required anti-affinity."""
         terms = [pod.affinity for pod in self.pods_with_affinity]
-        return tuple([own for own in terms if own.required or own.preferred or own.preferred_anti])
+        return tuple(
+            [
+                pod_terms
+                for pod_terms in terms
+                if pod_terms.required or pod_terms.preferred or pod_terms.preferred_anti
+            ]
+        )
 
     def select(self, selector: Selector) -> list[PodView]:
         pods = self.pods if self.pod_labels.issuperset(selector.exact) else ()
@@ -151,22 +157,22 @@ class NodeView:
         cached totals without recomputing them.
         """
         view = NodeView(self.node, pods)
-        own, new = self.__dict__, view.__dict__
-        if "allocatable" in own:
-            new["allocatable"] = own["allocatable"]
+        old, new = self.__dict__, view.__dict__
+        if "allocatable" in old:
+            new["allocatable"] = old["allocatable"]
         # As upstream's set of ports does: a port that two pods hold is free once either is gone.
-        if any(pod.host_ports for pod in gone) or "host_ports" in own:
+        if any(pod.host_ports for pod in gone) or "host_ports" in old:
             left = self.host_ports.difference(port for pod in gone for port in pod.host_ports)
             new["host_ports"] = left.union(port for pod in added for port in pod.host_ports)
-        if "requested" in own:
-            total = dict(own["requested"])
+        if "requested" in old:
+            total = dict(old["requested"])
             for sign, changed in ((1, added), (-1, gone)):
                 for pod in changed:
                     for name, value in pod.requests.items():
                         total[name] = total.get(name, 0) + sign * value
             new["requested"] = total
-        if "nonzero_requested" in own:
-            cpu, memory = own["nonzero_requested"]
+        if "nonzero_requested" in old:
+            cpu, memory = old["nonzero_requested"]
             for sign, changed in ((1, added), (-1, gone)):
                 for pod in changed:
                     cpu += sign * pod.nonzero[0]

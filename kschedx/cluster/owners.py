@@ -15,11 +15,15 @@ def owners_of(item: Object, snapshot: Snapshot) -> list[Object]:
     found = [item]
     for child in found:  # the list grows
         typed = (
-            snapshot.get(kind, f"{child.namespace}/{own.name}")
-            for own in child.metadata.owner_references
+            snapshot.get(kind, f"{child.namespace}/{owner.name}")
+            for owner in child.metadata.owner_references
             for kind in POD_OWNERS
-            if kind.kind_name == kind_name(own.api_version, own.kind)
+            if kind.kind_name == kind_name(owner.api_version, owner.kind)
         )
-        new = [own for own in (*typed, *custom_owners(child, snapshot)) if own and own not in found]
+        new = [
+            candidate
+            for candidate in (*typed, *custom_owners(child, snapshot))
+            if candidate and candidate not in found
+        ]
         found += new[: _MAX_OWNERS - len(found)]
     return found[1:]

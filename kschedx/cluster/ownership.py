@@ -78,7 +78,7 @@ def workload_kind(kind_or_owner: OwnerReference | str | None) -> type[Workload]:
 
 
 def is_custom_workload(kind: str) -> bool:
-    """Whether the name is that of a workload kind with a CustomResourceDefinition, such as Rollout."""
+    """Whether the name is that of a custom workload kind, such as Rollout."""
     return kind in WORKLOADS_BY_NAME and BY_TYPE[WORKLOADS_BY_NAME[kind]].custom
 
 
@@ -95,7 +95,7 @@ def labelled_owner(item: Object, snapshot: Snapshot) -> Templated | None:
 
 
 def is_part_of_workload(item: Workload) -> bool:
-    """Whether a StatefulSet runs pods for a workload that its labels name, even one that was not read."""
+    """Whether a StatefulSet runs pods for a workload that its labels name, even an unread one."""
     labels = item.metadata.labels
     named = any(kind.name_label in labels and not isinstance(item, kind) for kind in _LABELLED)
     return named and item.metadata.controller is not None
@@ -176,7 +176,7 @@ def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
 
 
 def unread_workloads(snapshot: Snapshot) -> set[Owner]:
-    """Return the custom workloads, such as CloneSets, that have pods although their kind was not read."""
+    """Return the custom workloads, such as CloneSets, that have pods but whose kind is unread."""
     kinds = [kind for kind in ROLLED_OUT if BY_TYPE[kind].custom and not snapshot.all(kind)]
     names = {kind.kind_name for kind in kinds}
     found = {owner for owner in pods_by_owner(snapshot) if owner and owner.kind in names}
@@ -192,17 +192,19 @@ def unread_owner(item: Object, snapshot: Snapshot) -> Owner | None:
     That is `item` itself, the LeaderWorkerSet of a StatefulSet, or a Rollout whose pods come from
     the template of a Deployment without replicas.
     """
-    own, labels = Owner.of(item), item.metadata.labels
-    named = {Owner(k.kind_name, own.namespace, labels.get(k.name_label, "")) for k in _LABELLED}
+    as_owner, labels = Owner.of(item), item.metadata.labels
+    named = {
+        Owner(k.kind_name, as_owner.namespace, labels.get(k.name_label, "")) for k in _LABELLED
+    }
     candidates = {owner for owner in named if owner.name and item.metadata.controller}
     if type(item) in ROLLED_OUT and BY_TYPE[type(item)].custom:
-        candidates.add(own)
+        candidates.add(as_owner)
     elif isinstance(item, Workload) and item.uses_replica_sets and not item.replicas:
         wanted = item.template.metadata.labels.items()
         candidates |= {
             owner
             for owner, pods in pods_by_owner(snapshot).items()
-            if owner and owner[:2] == (_KINDS_BY_HASH[ROLLOUT_HASH_LABEL], own.namespace)
+            if owner and owner[:2] == (_KINDS_BY_HASH[ROLLOUT_HASH_LABEL], as_owner.namespace)
             if wanted and any(wanted <= pod.labels.items() for pod in pods)
         }
     return min(candidates & unread_workloads(snapshot), default=None) if candidates else None

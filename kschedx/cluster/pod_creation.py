@@ -239,7 +239,10 @@ def _is_completed(namespace: str, snapshot: Snapshot) -> bool:
             if made_by
             else ()
         )
-        if any(own.security_context and own.name in bare for own in pod.spec.containers):
+        if any(
+            container.security_context and container.name in bare
+            for container in pod.spec.containers
+        ):
             return True
     return False
 
@@ -248,11 +251,18 @@ def _source_of_limit(
     refusal: ResourceRefusal, template: PodTemplate, ranges: Iterable[LimitRange]
 ) -> str:
     """Return the LimitRange whose default is the refused limit; empty if the template sets it."""
-    written = (own for own in containers_of(template.spec) if own.name == refusal.container)
-    if all(refusal.resource in own.resources.limits for own in written):
+    written = (
+        container
+        for container in containers_of(template.spec)
+        if container.name == refusal.container
+    )
+    if all(refusal.resource in container.resources.limits for container in written):
         return ""
     names = (
-        own.name for own in ranges for item in own.spec.limits if refusal.resource in item.default
+        limit_range.name
+        for limit_range in ranges
+        for item in limit_range.spec.limits
+        if refusal.resource in item.default
     )
     return next(names, "")
 
@@ -308,8 +318,8 @@ def _outside_limits(
         bare = pod.with_spec(overhead={})
         asked = pod_requests(bare, accounting, use_status=False)
         checked.append(("", asked, pod_limits(bare, accounting)))
-    for own, requests, limits in checked:
-        subject = f"container {own}" if own else "the pod"
+    for container_name, requests, limits in checked:
+        subject = f"container {container_name}" if container_name else "the pod"
         for bound, name, problem, accepted in _violations(item, requests, limits):
             yield ResourceRefusal(
                 "limit-range-violated",
@@ -317,7 +327,7 @@ def _outside_limits(
                 f"LimitRange {limit_range} forbids them, as {subject} {problem}",
                 limit_range,
                 about=f"LimitRange {limit_range} {subject} {bound} {name}",
-                container=own,
+                container=container_name,
                 resource=name,
                 side="requests" if bound == "min" else "limits",
                 accepted=accepted,
@@ -385,10 +395,10 @@ def quota_refusals(
     A quota's usage is summed over the existing pods in `others`. If `by_status` is set and the
     quota has a status, `status.used` is taken instead.
     """
-    own = [quota for quota in quotas if quota.namespace == pod.namespace]
-    counted = not by_status or any(not quota.status.hard for quota in own)
-    existing = list(others) if own and counted else []
-    for quota in sorted(own, key=lambda quota: quota.name):
+    in_namespace = [quota for quota in quotas if quota.namespace == pod.namespace]
+    counted = not by_status or any(not quota.status.hard for quota in in_namespace)
+    existing = list(others) if in_namespace and counted else []
+    for quota in sorted(in_namespace, key=lambda quota: quota.name):
         if not _covers(quota, pod.pod):
             continue
         reported = by_status and bool(quota.status.hard)
@@ -415,8 +425,10 @@ def next_quota_refusals(
     snapshot, accounting = admission.snapshot, Accounting.of(admission.server)
     if isinstance(item, StatefulSet):
         names = (f"{item.name}-{item.first_ordinal + n}" for n in range(len(pods) + 1))
-        existing = {own.name for own in pods}
-        yield from claim_refusals(item, next(own for own in names if own not in existing), snapshot)
+        existing = {other.name for other in pods}
+        yield from claim_refusals(
+            item, next(name for name in names if name not in existing), snapshot
+        )
     others = (
         PodView.of(other, accounting)
         for other in snapshot.all(Pod).values()
@@ -457,9 +469,9 @@ def quota_exceeded(
 def claim_refusals(item: Workload, pod_name: str, snapshot: Snapshot) -> Iterator[QuotaRefusal]:
     """Yield the reasons why quotas reject the claims that a StatefulSet creates for a pod."""
     quotas = [
-        own
-        for _, own in sorted(snapshot.all(ResourceQuota).items())
-        if own.namespace == item.namespace
+        resource_quota
+        for _, resource_quota in sorted(snapshot.all(ResourceQuota).items())
+        if resource_quota.namespace == item.namespace
     ]
     if not (quotas and item.claim_templates and snapshot.read(PersistentVolumeClaim)):
         return
@@ -473,9 +485,11 @@ def claim_refusals(item: Workload, pod_name: str, snapshot: Snapshot) -> Iterato
         if name not in claims:
             new = Admission(snapshot, Release()).claim(PersistentVolumeClaim(spec=template.spec))
             for quota, resource in (
-                (own, resource) for own in quotas for resource in sorted(own.spec.hard)
+                (resource_quota, resource)
+                for resource_quota in quotas
+                for resource in sorted(resource_quota.spec.hard)
             ):
-                used = sum(claim_use(own, resource) for own in claims.values())
+                used = sum(claim_use(claim, resource) for claim in claims.values())
                 yield from quota_exceeded(
                     quota, resource, used, claim_use(new, resource), f"claim {name}"
                 )

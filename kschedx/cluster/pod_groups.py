@@ -149,12 +149,12 @@ def pods_of_job(
         template = task.template
         for number in range(min(task.replicas, MAX_PODS_PER_TASK)):
             name = f"{job.name}-{task.name}-{number}"
-            own = {GROUP_ANNOTATION: group.name, TASK_ANNOTATION: task.name}
+            annotations = {GROUP_ANNOTATION: group.name, TASK_ANNOTATION: task.name}
             metadata = replace(
                 template.metadata,
                 name=name,
                 namespace=job.namespace,
-                annotations={**template.metadata.annotations, **own},
+                annotations={**template.metadata.annotations, **annotations},
                 owner_references=(owner,),
             )
             pod = Pod(metadata=metadata, spec=template.spec)

@@ -40,7 +40,7 @@ _HARDWARE_LABELS: Final = (
 
 
 class Pool(Record):
-    """The nodes with one value of a pool label, or else with the same roles, taints and hardware."""
+    """The nodes with one value of a pool label, or with the same roles, taints and hardware."""
 
     name: str
     """The value of the pool label, or else the role, taint or label that sets the nodes apart."""

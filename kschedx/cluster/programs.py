@@ -81,7 +81,9 @@ class Program(Record, dict=True):
         """The images of its containers, without their tags."""
         spec = self.example.spec
         containers = (*spec.init_containers, *spec.containers)
-        return " ".join(re.sub(r"(:[^/]*|@.*)$", "", own.image) for own in containers).lower()
+        return " ".join(
+            re.sub(r"(:[^/]*|@.*)$", "", container.image) for container in containers
+        ).lower()
 
     @cached_property
     def surroundings(self) -> str:
@@ -91,7 +93,7 @@ class Program(Record, dict=True):
         an agent or a controller.
         """
         spec, serves = self.example.spec, self.per_node or _SERVES.search(self.name)
-        containers = (own.name for own in (*spec.init_containers, *spec.containers))
+        containers = (container.name for container in (*spec.init_containers, *spec.containers))
         images = self.images if serves else re.sub(r"\S*/", "", self.images)
         return " ".join((self.namespace, images, *containers))
 
@@ -99,7 +101,7 @@ class Program(Record, dict=True):
     def releases(self) -> set[str]:
         """The names of what it was installed with: from its labels, and the start of its name."""
         items = filter(None, (self.example, self.workload))
-        named = {own.metadata.labels.get(key, "") for own in items for key in _RELEASE_LABELS}
+        named = {item.metadata.labels.get(key, "") for item in items for key in _RELEASE_LABELS}
         return {*named, *self.names[1:], self.name.partition("-")[0]} - {""}
 
     @property
@@ -108,8 +110,8 @@ class Program(Record, dict=True):
 
     def is_made_by(self, group: str) -> bool:
         """Return whether a resource of this API group controls it."""
-        owners = (own.metadata.controller for own in (self.workload, self.example) if own)
-        return any(own and own.api_version.startswith(f"{group}/") for own in owners)
+        owners = (member.metadata.controller for member in (self.workload, self.example) if member)
+        return any(owner and owner.api_version.startswith(f"{group}/") for owner in owners)
 
     def title(self, namespace: str = "") -> str:
         """Return its kind and name, such as "DaemonSet kube-system/cilium", without `namespace`."""
@@ -131,16 +133,16 @@ def words_in(text: str) -> list[str]:
 
 
 def has_word(text: str, word: str) -> bool:
-    """Return whether a text has the word, also shortened, hyphenated or as a part of a longer one."""
+    """Return whether a text has the word, also shortened, hyphenated or inside a longer one."""
     if word[:2] not in text:  # much faster than the rest
         return False
     words = words_in(text)
     return any(
-        word in (own, joined)
-        or (len(word) >= _MIN_PREFIX - 1 and own.startswith(word) and own not in COMMON_WORDS)
-        or (len(word) >= _MIN_PREFIX and own.endswith(word))
-        or (len(own) >= _MIN_PREFIX and word.startswith(own) and own not in COMMON_WORDS)
-        for own, joined in zip(words, map(add, words, (*words[1:], "")), strict=False)
+        word in (part, joined)
+        or (len(word) >= _MIN_PREFIX - 1 and part.startswith(word) and part not in COMMON_WORDS)
+        or (len(word) >= _MIN_PREFIX and part.endswith(word))
+        or (len(part) >= _MIN_PREFIX and word.startswith(part) and part not in COMMON_WORDS)
+        for part, joined in zip(words, map(add, words, (*words[1:], "")), strict=False)
     )
 
 
@@ -154,8 +156,8 @@ def word_scores(name: str, programs: Sequence[Program], asker: Pod) -> dict[int,
     *product, vendor = domain.split(".")[:-1] or [domain]
     factors = dict.fromkeys(words_in(feature), int(COMMON_WORDS.issuperset(words_in(domain))))
     factors |= dict.fromkeys(words_in(" ".join(product)), 2) | dict.fromkeys(words_in(vendor), 1)
-    own = Program("", asker.namespace, asker.name, None, [asker])
-    ours = " ".join((*own.names, own.surroundings, own.images))
+    as_program = Program("", asker.namespace, asker.name, None, [asker])
+    ours = " ".join((*as_program.names, as_program.surroundings, as_program.images))
     may_be_actor = is_one_per_node(asker) or re.search("csi|provisioner", asker.name)
     same = (name, f"{name}-scheduler")
     scores = Counter(n for n, each in enumerate(programs) if each.name in same)
@@ -173,12 +175,16 @@ def word_scores(name: str, programs: Sequence[Program], asker: Pod) -> dict[int,
 
 
 def neighbours_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[Program, bool]]:
-    """Yield the other programs of a pod's namespace, and whether each belongs to the same release."""
-    programs = [own for own in programs_of(snapshot) if own.namespace == pod.namespace]
-    ours = [own for own in programs if any(each.key == pod.key for each in own.pods)]
-    releases = {release for own in ours for release in own.releases}
+    """Yield the other programs of a pod's namespace, and whether each is of the same release."""
+    programs = [
+        candidate for candidate in programs_of(snapshot) if candidate.namespace == pod.namespace
+    ]
+    ours = [
+        candidate for candidate in programs if any(each.key == pod.key for each in candidate.pods)
+    ]
+    releases = {release for member in ours for release in member.releases}
     for program in programs:
-        if not any(program is own for own in ours):
+        if not any(program is member for member in ours):
             yield program, not releases.isdisjoint(program.releases)
 
 
@@ -190,8 +196,8 @@ def programs_of(snapshot: Snapshot) -> list[Program]:
     for kind in WORKLOADS:
         for item in snapshot.all(kind).values():
             if not (isinstance(item, ReplicaSet) and item.metadata.controller):
-                own = Owner.of(item)
-                found[own] = Program(*own, item, by_owner.get(own, ()))
+                as_owner = Owner.of(item)
+                found[as_owner] = Program(*as_owner, item, by_owner.get(as_owner, ()))
     alone: dict[Owner, list[Pod]] = {}
     for owner, pods in by_owner.items():
         if owner is None or owner.kind == "Node":
@@ -202,8 +208,12 @@ def programs_of(snapshot: Snapshot) -> list[Program]:
             top = top_controller_of(pods[0], snapshot) if owner.kind == "ReplicaSet" else None
             if top is None or top.kind == owner.kind:
                 found[owner] = Program(*owner, None, pods)
-    found |= {own: Program(*own, None, pods) for own, pods in alone.items()}
-    return sorted(found.values(), key=lambda own: (own.namespace, own.name, own.kind))
+    found |= {
+        absent_owner: Program(*absent_owner, None, pods) for absent_owner, pods in alone.items()
+    }
+    return sorted(
+        found.values(), key=lambda program: (program.namespace, program.name, program.kind)
+    )
 
 
 @cached_for_last

@@ -39,8 +39,8 @@ class WorkloadReadiness(Record):
 
 def why_not_ready(node: Node) -> str | None:
     """Return the known phrase of a node that reports Ready=False; None for any other node."""
-    ready = (own for own in node.status.conditions if own.type == "Ready")
-    return next((own.message for own in ready if own.status == "False"), None)
+    ready = (condition for condition in node.status.conditions if condition.type == "Ready")
+    return next((condition.message for condition in ready if condition.status == "False"), None)
 
 
 def is_dead(node: Node) -> bool:
@@ -53,7 +53,7 @@ def is_dead(node: Node) -> bool:
 
 
 def ready_since(pod: Pod) -> str | None:
-    """Return the time at which a pod became Ready; "" if that is unknown, and None if it is not Ready.
+    """Return when a pod became Ready; "" if that is unknown, and None if it is not Ready.
 
     A running pod without any condition, as in a hand-written file, counts as Ready.
     """

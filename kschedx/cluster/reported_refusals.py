@@ -68,7 +68,7 @@ KINDS: Final = {
 
 def refusal_in(report: Reported) -> CreationRefusal:
     """Return the refusal that a controller's condition or event describes."""
-    found = ((code, report.phrase(own.meaning)) for code, own in KINDS.items() if own.meaning)
+    found = ((code, report.phrase(kind.meaning)) for code, kind in KINDS.items() if kind.meaning)
     code, phrase = next((pair for pair in found if pair[1]), (RECORDED, None))
     name = "".join(phrase.names[:1]) if phrase else ""
     message = KINDS[code].cause.format(it=KINDS[code].it(name), them="new pods")
@@ -130,8 +130,12 @@ _ALSO_BASELINE: Final = (
 
 
 def _limit_range_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:
-    ranges = (own for own in snapshot.all(LimitRange).values() if own.namespace == namespace)
-    items = [item for own in ranges for item in own.spec.limits]
+    ranges = (
+        limit_range
+        for limit_range in snapshot.all(LimitRange).values()
+        if limit_range.namespace == namespace
+    )
+    items = [item for limit_range in ranges for item in limit_range.spec.limits]
     if not items:
         return False if _is_listed(LimitRange, namespace, snapshot) else None
     stated = re.findall(r"(min|max)imum (\S+) usage per (\w+) is ([\w.]*\w)", report.text)
@@ -141,7 +145,9 @@ def _limit_range_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> 
         for item in items
         if item.type == per
     )
-    return any(milli(own.get(name, 0)) == milli(value) for own, name, value in bounds) or None
+    return (
+        any(milli(amounts.get(name, 0)) == milli(value) for amounts, name, value in bounds) or None
+    )
 
 
 def _quota_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool | None:

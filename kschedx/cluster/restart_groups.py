@@ -10,7 +10,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def stopped_with(keys: Iterable[str], snapshot: Snapshot) -> dict[str, bool]:
-    """Return the keys of the other pods that may stop if these are deleted, and if that is certain."""
+    """Return the other pods that may stop if these are deleted, and whether that is certain."""
     pods, found = snapshot.all(Pod), dict[str, bool]()
     deleted = {key: pods[key] for key in keys if key in pods}
     for pod in (each for each in deleted.values() if not each.terminating):

@@ -1,4 +1,4 @@
-"""What a workload's whole pod template tells: the objects that it uses, and what its last change was.
+"""What a workload's whole pod template tells: the objects that it uses, and its last change.
 
 A snapshot file lacks most fields of a template, so it has these facts in one annotation.
 """
@@ -102,9 +102,9 @@ def template_facts(workload: Workload, snapshot: Snapshot) -> TemplateFacts:
     changes = () if previous is None else changes_since(previous, workload, snapshot)
     entries = value_at(original, "metadata.managedFields")
     times = [
-        str(value_at(own, "time") or "")  # a change through the subresource "scale" has none
-        for own in (entries if isinstance(entries, list) else ())
-        if value_at(own, "fieldsV1.f:spec") is not None
+        str(value_at(entry, "time") or "")  # a change through the subresource "scale" has none
+        for entry in (entries if isinstance(entries, list) else ())
+        if value_at(entry, "fieldsV1.f:spec") is not None
     ]
     return TemplateFacts(tuple(sorted(uses)), changes, max(times) if times and all(times) else None)
 
@@ -174,11 +174,11 @@ def is_first_of_revision(pod: Pod, workload: Workload, cluster: ClusterView, wit
     Without older pods, it must have been created `within` so many seconds of the revision.
     """
     newest, pods = revisions_of(workload, cluster.snapshot)[0], pods_of(cluster.snapshot, workload)
-    new = [own for own in pods if is_of_revision(own, newest)]
-    times = (cluster.calendar.seconds(own.metadata.creation_timestamp) for own in (pod, newest))
-    created, changed = (own or 0 for own in times)
+    new = [member for member in pods if is_of_revision(member, newest)]
+    times = (cluster.calendar.seconds(dated.metadata.creation_timestamp) for dated in (pod, newest))
+    created, changed = (time or 0 for time in times)
     is_under_way = len(new) < len(pods) or created - changed < within
-    return pod in new and is_under_way and not any(own.ready for own in new)
+    return pod in new and is_under_way and not any(new_pod.ready for new_pod in new)
 
 
 def template_changes(before: PodTemplate, after: PodTemplate) -> tuple[FieldChange, ...]:
@@ -191,7 +191,7 @@ def template_changes(before: PodTemplate, after: PodTemplate) -> tuple[FieldChan
 def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: bool) -> Snapshot:
     """Annotate the workloads in `saved` with their facts, as found in `source`."""
     pods, annotated = pods_by_owner(source), []
-    for item in (own for kind in ROLLED_OUT for own in source.all(kind).values()):
+    for item in (workload for kind in ROLLED_OUT for workload in source.all(kind).values()):
         facts = template_facts(item, source)
         if item.observed_generation == item.metadata.generation:
             facts = replace(facts, changed_at=None)
@@ -202,13 +202,13 @@ def with_template_facts(saved: Snapshot, source: Snapshot, *, with_messages: boo
                 facts, changes=tuple(dict.fromkeys(map(_without_free_text, facts.changes)))
             )
         if facts != TemplateFacts():
-            own = saved.all(type(item))[key_of(item)]
-            annotated.append(with_annotation(own, TEMPLATE_FACTS, facts))
+            stored = saved.all(type(item))[key_of(item)]
+            annotated.append(with_annotation(stored, TEMPLATE_FACTS, facts))
     return saved.with_objects(annotated)
 
 
 def _without_free_text(change: FieldChange) -> FieldChange:
-    values = (own and HIDDEN for own in (change.before, change.after))
+    values = (value and HIDDEN for value in (change.before, change.after))
     is_free = _FREE_TEXT.search(change.path)
     path = _FREE_KEY.sub(r"\1\2", change.path)
     return FieldChange(path, *values) if is_free else replace(change, path=path)
@@ -236,7 +236,7 @@ def _fields(template: Any) -> dict[str, Any]:
             pending += ((f"{path}.{key}".lstrip("."), part) for key, part in value.items())
         elif isinstance(value, list) and all(isinstance(part, dict) for part in value):
             for index, part in enumerate(value):
-                rest = {key: own for key, own in part.items() if key != "name"}
+                rest = {key: content for key, content in part.items() if key != "name"}
                 pending.append(
                     (f"{path}[{part.get('name', index) if rest else index}]", rest or part)
                 )
@@ -247,11 +247,11 @@ def _fields(template: Any) -> dict[str, Any]:
 
 def _changes(before: Mapping[str, Any], after: Mapping[str, Any]) -> tuple[FieldChange, ...]:
     paths = sorted(path for path in {*before, *after} if before.get(path) != after.get(path))
-    had, has = ({_WHOLE.sub("", path) for path in own} for own in (before, after))
+    had, has = ({_WHOLE.sub("", path) for path in fields} for fields in (before, after))
     changes = (
         FieldChange(path, _shown(path, before.get(path)), _shown(path, after.get(path)))
         if (whole := _WHOLE.sub("", path)) == path or (whole in had and whole in has)
-        else FieldChange(whole, HIDDEN * (whole in had), HIDDEN * (whole in has))
+        else FieldChange(whole, HIDDEN if whole in had else "", HIDDEN if whole in has else "")
         for path in paths
     )
     return tuple(dict.fromkeys(changes))

@@ -300,7 +300,7 @@ class Surroundings(Record):
                 yield _Ranked(_OWN, fault.statement("A VolumeAttachment of the pod's volume"))
 
     def _of_others(self, ours: Sequence[Object]) -> Iterator[_Ranked]:
-        """Yield the nearest fault of each other workload, if a node, a word or a namespace links it."""
+        """Yield the nearest fault of each other workload, if a node, word or namespace links it."""
         snapshot, first = self.cluster.snapshot, self.items[0]
         pods = (
             p for p in snapshot.all(Pod).values() if not (p.ready or p.status.phase == SUCCEEDED)
@@ -333,7 +333,7 @@ class Surroundings(Record):
         return near or is_agent or item.spec.priority_class_name.startswith("system-")
 
     def _words(self, ours: Sequence[Object]) -> set[str]:
-        """Return the rare words in what the pod asks for, in its nodes' taints and in its Warnings."""
+        """Return the rare words in what the pod asks for, its nodes' taints and its Warnings."""
         snapshot, first = self.cluster.snapshot, self.items[0]
         texts = [event.text for item in ours for event in present_warnings(item, self.cluster)]
         texts += [name for item in ours for name in item.metadata.finalizers]

@@ -89,7 +89,8 @@ class TemplateDifferences(Record):
             newer = not (
                 current and all(r.issuperset(added) and r.isdisjoint(removed) for r in rules)
             )
-        # A cause names only the topology key, so another rule with that key may be the one to blame.
+        # A cause names only the topology key, so another rule with that key may be the one to
+        # blame.
         others = {rule[:2] for rule in actual if rule not in generated}
         generated = {rule: by for rule, by in generated.items() if rule[:2] not in others}
         return cls((*added, *generated), removed, newer, generated)
@@ -117,7 +118,7 @@ def _generated(pod: Pod, workload: Templated) -> Iterator[tuple[PlacementRule, s
 
 
 def _tie_to_leader(pod: Pod, workload: Templated) -> dict[PlacementRule, str]:
-    """Return the nodeSelector with which a LeaderWorkerSet keeps a worker in its leader's domain."""
+    """Return the nodeSelector that keeps a LeaderWorkerSet's worker in its leader's domain."""
     key = {**workload.metadata.annotations, **pod.metadata.annotations}.get(EXCLUSIVE_TOPOLOGY, "")
     if key not in pod.spec.node_selector or pod.labels.get(WORKER_INDEX_LABEL, "0") == "0":
         return {}
@@ -149,9 +150,9 @@ def _rules(pod: Pod) -> Iterator[PlacementRule]:
     for key, value in spec.node_selector.items():
         yield PlacementRule(RuleKind.NODE_SELECTOR, key, value)
     yield from _affinity_rules(spec.affinity or Affinity())
-    for own in spec.tolerations:
-        setting = own.operator or "Equal", own.value, own.effect
-        yield PlacementRule(RuleKind.TOLERATION, own.key, setting)
+    for toleration in spec.tolerations:
+        setting = toleration.operator or "Equal", toleration.value, toleration.effect
+        yield PlacementRule(RuleKind.TOLERATION, toleration.key, setting)
     for spread in spec.topology_spread_constraints:
         if spread.when_unsatisfiable != "ScheduleAnyway":
             selector = _as_written(spread.label_selector, spread.match_label_keys)
@@ -172,9 +173,9 @@ def _rules(pod: Pod) -> Iterator[PlacementRule]:
 def _affinity_rules(affinity: Affinity) -> Iterator[PlacementRule]:
     required = affinity.node_affinity.required if affinity.node_affinity is not None else None
     for term in required.node_selector_terms if required is not None else ():
-        for own in term.match_expressions:
-            setting = own.operator, frozenset(own.values)
-            yield PlacementRule(RuleKind.NODE_AFFINITY, own.key, setting)
+        for requirement in term.match_expressions:
+            setting = requirement.operator, frozenset(requirement.values)
+            yield PlacementRule(RuleKind.NODE_AFFINITY, requirement.key, setting)
     yield from (_term_rule(kind, term) for kind, term in _terms(affinity))
 
 

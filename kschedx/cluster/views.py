@@ -58,7 +58,7 @@ class ClusterView:
         return builder.build(snapshot)
 
     def updated_to(self, snapshot: Snapshot) -> ClusterView:
-        """Return the view of a similar snapshot, which shares the views of unchanged pods and nodes.
+        """Return the view of a similar snapshot, sharing the views of unchanged pods and nodes.
 
         This view must show the pods and nodes of its own snapshot, as one from `of` does.
         """
@@ -154,14 +154,18 @@ class ClusterView:
         Each comes with the AffinityTerms that contains it.
         """
         terms = required_anti_terms(self.required_anti_affinities).candidates(pod.labels)
-        return [(term, own) for term, own in terms if term.may_match(pod.namespace, pod.labels)]
+        return [
+            (term, pod_terms)
+            for term, pod_terms in terms
+            if term.may_match(pod.namespace, pod.labels)
+        ]
 
     def pods_that_may_repel(self, pod: PodView) -> Iterator[tuple[NodeView, list[PodView]]]:
         """Yield, for each node, the pods whose required anti-affinity may select `pod`.
 
         Every namespaceSelector is assumed to match the pod's namespace.
         """
-        selecting = {own for _, own in self.terms_that_may_repel(pod)}
+        selecting = {pod_terms for _, pod_terms in self.terms_that_may_repel(pod)}
         for node in self.required_anti_affinity_nodes if selecting else ():
             if not selecting.isdisjoint(node.required_anti_affinities):
                 pods = node.pods_with_required_anti_affinity
@@ -242,8 +246,8 @@ class ClusterView:
         """
         waiting = self.waiting if waiting is None else waiting
         if not nodes:
-            own = self.nodes, waiting, self._by_namespace
-            new = ClusterView(self.snapshot, self.accounting, *own)
+            indexes = self.nodes, waiting, self._by_namespace
+            new = ClusterView(self.snapshot, self.accounting, *indexes)
             return self._copy_cache_to(new, _NODE_CACHES)
         changed = dict(self.nodes)
         by_namespace = dict(self._by_namespace)
@@ -277,7 +281,7 @@ class ClusterView:
     def _unaffected_by(
         self, nodes: Mapping[str, NodeView | None], after: ClusterView
     ) -> Iterator[str]:
-        """Yield the names of the cached properties that stay valid in `after`, where `nodes` differ."""
+        """Yield the cached properties that stay valid in `after`, where `nodes` differ."""
         pairs = [(self.nodes.get(name), view) for name, view in nodes.items()]
         if all(old and new and old.node is new.node for old, new in pairs):
             yield "_node_cache"

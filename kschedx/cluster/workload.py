@@ -61,7 +61,7 @@ class WorkloadState(Record):
     not_created: tuple[NotCreated, ...] = ()
     """The reasons why pods are not created, as far as the snapshot shows them."""
     remark: Hidden[str] = ""
-    """A sentence that explains the number of desired pods, such as an aborted update; often empty."""
+    """A sentence on the number of desired pods, such as an aborted update; often empty."""
 
     @published
     def missing(self) -> int:
@@ -78,7 +78,10 @@ class WorkloadState(Record):
         if not self.missing or cause is None:
             return ""
         verb = agree(self.missing, "is", "are")
-        return f"{self.missing} of {format_count(self.wanted, 'pod')} {verb} not created: {cause.message}"
+        return (
+            f"{self.missing} of {format_count(self.wanted, 'pod')} {verb} not created: "
+            f"{cause.message}"
+        )
 
     @property
     def main_cause(self) -> NotCreated | None:
@@ -126,7 +129,7 @@ def _state(
 
 
 def _lacks_surge_pod(snapshot: Snapshot, workload: Workload, pods: Sequence[Pod]) -> bool:
-    """Return whether a DaemonSet has a pod on each node, but is refused the one that replaces it."""
+    """Return whether a DaemonSet has a pod on each node, but its replacement is refused."""
     is_rolling = isinstance(workload, DaemonSet) and workload.has_pods_to_update
     return is_rolling and any(_recorded_failures(snapshot, workload, pods))
 
@@ -134,9 +137,12 @@ def _lacks_surge_pod(snapshot: Snapshot, workload: Workload, pods: Sequence[Pod]
 def _current(
     causes: Iterable[NotCreated], item: Object, snapshot: Snapshot
 ) -> tuple[NotCreated, ...]:
-    """Return each cause once. A report whose cause is gone only says so, if nothing else refuses."""
+    """Return each cause once.
+
+    A report whose cause is gone only says so, if nothing else refuses.
+    """
     found, ended = [], []
-    for cause in {own.message: own for own in causes}.values():
+    for cause in {refused.message: refused for refused in causes}.values():
         if cause.report is None or lasts(cause.report, item.namespace, snapshot) is not False:
             found.append(cause)
         else:
@@ -144,7 +150,7 @@ def _current(
             ended.append(
                 NotCreated(ENDED, f"its controller reported that {was}, which is no longer so")
             )
-    is_refused = any(own.report or isinstance(own, CreationRefusal) for own in found)
+    is_refused = any(refused.report or isinstance(refused, CreationRefusal) for refused in found)
     return (*found, *ended[: not is_refused])
 
 
@@ -169,8 +175,12 @@ def troubled_workloads(
         found = _suspects(snapshot, namespace, selector, pods)
     else:  # only a controller's report shows that pods are missing
         refused = refused_workloads(snapshot, namespace)
-        labelled = (own for own in refused if selector.matches(template_of(own).metadata.labels))
-        found = {Owner.of(own): own for own in labelled}
+        labelled = (
+            candidate
+            for candidate in refused
+            if selector.matches(template_of(candidate).metadata.labels)
+        )
+        found = {Owner.of(candidate): candidate for candidate in labelled}
     for owner, top in sorted(found.items()):
         if isinstance(top, CronJob):
             yield top, *state_of_cron_job(top, snapshot, server, pods)
@@ -189,7 +199,7 @@ def _suspects(
     """Return the top workloads that lack pods or may be stuck."""
     with_replica_sets = {owner_of(item.metadata) for item in snapshot.all(ReplicaSet).values()}
     found: dict[Owner, Workload | CronJob] = {}
-    for item in (own for kind in WORKLOADS for own in snapshot.all(kind).values()):
+    for item in (workload for kind in WORKLOADS for workload in snapshot.all(kind).values()):
         if namespace in (None, item.namespace) and selector.matches(item.template.metadata.labels):
             own_pods = pods.get(Owner.of(item), ())
             is_counted = Owner.of(item) in with_replica_sets  # its ReplicaSets say what it lacks
@@ -208,10 +218,10 @@ def _suspects(
 def refused_workloads(snapshot: Snapshot, namespace: str | None) -> list[Workload | CronJob]:
     """Return the top workloads that have fewer pods than they want, and a refusal on record."""
     pods, found = pods_by_owner(snapshot), dict[Owner, Workload | CronJob]()
-    for item in (own for kind in WORKLOADS for own in snapshot.all(kind).values()):
-        own = living(pods.get(Owner.of(item), ()))
-        counted = max(len(own), getattr(getattr(item, "status", None), "replicas", 0) or 0)
-        is_short = item.desired_pods > counted and any(_recorded_failures(snapshot, item, own))
+    for item in (workload for kind in WORKLOADS for workload in snapshot.all(kind).values()):
+        its_pods = living(pods.get(Owner.of(item), ()))
+        counted = max(len(its_pods), getattr(getattr(item, "status", None), "replicas", 0) or 0)
+        is_short = item.desired_pods > counted and any(_recorded_failures(snapshot, item, its_pods))
         if is_short or any(_without_replica_set(snapshot, item)):
             top = cron_job_of(item, snapshot) or (item, *controllers(item, snapshot))[-1]
             is_read = snapshot.get(type(top), f"{top.namespace}/{top.name}") is not None
@@ -219,7 +229,7 @@ def refused_workloads(snapshot: Snapshot, namespace: str | None) -> list[Workloa
     for cron in snapshot.all(CronJob).values():
         if latest_event(snapshot, cron, FAILED_CREATE):
             found.setdefault(Owner.of(cron), cron)
-    return [own for _, own in sorted(found.items()) if namespace in (None, own.namespace)]
+    return [owner for _, owner in sorted(found.items()) if namespace in (None, owner.namespace)]
 
 
 def _may_be_stuck(item: Workload, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
@@ -250,11 +260,13 @@ def _obstacles(
         *refusals(next_pod_of(workload, admission), admission, workload),
         *next_quota_refusals(workload, pods, admission),
     )
-    reports = [own.report for own in recorded if own.report and own.report.text]
+    reports = [refused.report for refused in recorded if refused.report and refused.report.text]
     is_whole = not snapshot.unknown_of(workload)
     if not is_whole or not snapshot.read(LimitRange, workload.namespace):
         for report in reports[:1]:
-            replayed = tuple(own for own in replayed if _may_stand(own, report, is_whole=is_whole))
+            replayed = tuple(
+                refusal for refusal in replayed if _may_stand(refusal, report, is_whole=is_whole)
+            )
     yield from replayed
     if workload.creates_pods_in_order:
         for pod in pods:
@@ -280,17 +292,21 @@ def _may_stand(replayed: NotCreated, report: Reported, *, is_whole: bool) -> boo
 @cached_for_last
 def finalized_objects(snapshot: Snapshot) -> Mapping[str, Object]:
     """Return one object with finalizers for each namespace, if possible with those of a product."""
-    items = (item for own in snapshot.objects.values() for item in own.values())
+    items = (item for of_kind in snapshot.objects.values() for item in of_kind.values())
     held = sorted(
         (item for item in items if item.metadata.finalizers),
-        key=lambda item: any("kubernetes.io/" not in own for own in item.metadata.finalizers),
+        key=lambda item: any(
+            "kubernetes.io/" not in finalizer for finalizer in item.metadata.finalizers
+        ),
     )
     return {item.namespace: item for item in held}
 
 
 def _without_replica_set(snapshot: Snapshot, workload: Workload) -> Iterator[NotCreated]:
     """Yield a reason if the API server has rejected the workload's new ReplicaSet."""
-    stated = (own for own in workload.conditions if own.reason == _REPLICA_SET_ERROR)
+    stated = (
+        condition for condition in workload.conditions if condition.reason == _REPLICA_SET_ERROR
+    )
     reports = [Reported.of_condition(workload, each) for each in stated]
     if event := latest_event(snapshot, workload, _REPLICA_SET_ERROR):
         sets = replica_sets_of(snapshot, workload)
@@ -298,12 +314,14 @@ def _without_replica_set(snapshot: Snapshot, workload: Workload) -> Iterator[Not
         if not is_undone and _is_current(event, sets):
             reports.append(event)
     if reports:  # a saved condition may have no message
-        yield NotCreated.reported(NO_REPLICA_SET, max(reports, key=lambda own: bool(own.text)))
+        yield NotCreated.reported(
+            NO_REPLICA_SET, max(reports, key=lambda reported: bool(reported.text))
+        )
 
 
 def _is_current(failure: Reported, children: Iterable[Object]) -> bool:
     """Return whether a controller has created nothing since it reported a failure."""
-    return all((own.metadata.creation_timestamp or "") < failure.seen_at for own in children)
+    return all((item.metadata.creation_timestamp or "") < failure.seen_at for item in children)
 
 
 def cron_job_of(item: Object, snapshot: Snapshot) -> CronJob | None:
@@ -326,7 +344,7 @@ def state_of_pods(
 ) -> WorkloadState:
     """Count the pods of an object that has no template. `parts` are the workloads that it owns."""
     own_pods, missing = living(pods), max(lacking, sum(part.missing for part in parts))
-    causes = {own.message: own for part in parts for own in part.not_created}
+    causes = {refused.message: refused for part in parts for refused in part.not_created}
     pending = sum(pod.pending for pod in own_pods)
     return WorkloadState(
         *item, len(own_pods) + missing, len(own_pods), pending, tuple(causes.values())
@@ -341,8 +359,8 @@ def state_of_cron_job(
 ) -> tuple[list[Pod], WorkloadState]:
     """Return the pods of a CronJob's Jobs, and their state. `by_owner` has all pods."""
     jobs = [(job, by_owner.get(Owner.of(job), ())) for job in jobs_of(cron, snapshot)]
-    parts = [_state(snapshot, job, own, server) for job, own in jobs if not job.has_ended]
-    pods = [pod for _, own in jobs for pod in own]
+    parts = [_state(snapshot, job, job_pods, server) for job, job_pods in jobs if not job.has_ended]
+    pods = [pod for _, job_pods in jobs for pod in job_pods]
     state = state_of_pods(Owner.of(cron), pods, parts)
     if state.missing and cron.spec.concurrency_policy == "Forbid":
         skips = f"skips later runs until Job {parts[0].name} ends"
@@ -356,7 +374,10 @@ def state_of_cron_job(
 
 
 def has_failure_on_record(snapshot: Snapshot, workload: Workload) -> bool:
-    """Return whether a controller has reported a refusal. It does not look at pods, so it is fast."""
+    """Return whether a controller has reported a refusal.
+
+    It does not look at pods, so it is fast.
+    """
     failures = _recorded_failures(snapshot, workload, ()), _without_replica_set(snapshot, workload)
     return any(map(any, failures))
 
@@ -376,8 +397,8 @@ def _recorded_failures(
         for condition in holder.conditions
         if condition.type == "ReplicaFailure" and condition.status == "True"
     ]
-    if not any(own.text for own in reports):  # a saved condition may have no message
+    if not any(event.text for event in reports):  # a saved condition may have no message
         events = (latest_event(snapshot, holder, FAILED_CREATE) for holder in holders)
         newest = max((pod.metadata.creation_timestamp or "" for pod in pods), default="")
         reports = [e for e in events if e and (e.seen_at or newest) >= newest] or reports
-    return (NotCreated.reported(RECORDED, own) for own in reports)
+    return (NotCreated.reported(RECORDED, event) for event in reports)

@@ -1,4 +1,4 @@
-"""How far the controller of a workload has come: what it has seen, and which pods it has replaced."""
+"""How far a workload's controller has come: what it has seen, and which pods it has replaced."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
@@ -70,7 +70,9 @@ def _is_unseen(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
         return is_known and is_blank and bool(item.replicas)
     if item.one_per_node:  # older snapshots lack its observedGeneration
         events = events_of(snapshot, item)
-        return not item.desired_pods and not any("controller" in own.component for own in events)
+        return not item.desired_pods and not any(
+            "controller" in event.component for event in events
+        )
     return item.observed_generation is not None and bool(item.replicas)
 
 
@@ -101,7 +103,9 @@ def on_dead_nodes(pods: Iterable[Pod], snapshot: Snapshot) -> list[Pod]:
 def outdated(item: Object, pods: Iterable[Pod], snapshot: Snapshot) -> set[str]:
     """Return the keys of a workload's living pods that have one of its older revisions."""
     older = revisions_of(item, snapshot)[1:] if isinstance(item, Workload) else []
-    return {pod.key for pod in living(pods) if any(is_of_revision(pod, own) for own in older)}
+    return {
+        pod.key for pod in living(pods) if any(is_of_revision(pod, revision) for revision in older)
+    }
 
 
 def idle_seconds(item: Object, pods: Iterable[Pod], cluster: ClusterView) -> int | None:
@@ -114,8 +118,8 @@ def idle_seconds(item: Object, pods: Iterable[Pod], cluster: ClusterView) -> int
         for pod in pods
         if not pod.terminal
     )
-    own = (item.metadata.creation_timestamp, changed_at(item, cluster.snapshot))
-    latest = max(filter(None, (*own, *times)), default="")
+    stamps = (item.metadata.creation_timestamp, changed_at(item, cluster.snapshot))
+    latest = max(filter(None, (*stamps, *times)), default="")
     return age_of(latest, cluster.calendar) if cluster.calendar.known else None
 
 
@@ -165,7 +169,7 @@ def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
         allows = format_count(item.status.disruptions_allowed, "disruption")
         return f"it covers {some}{f' with {down} not Ready' if down else ''}, and allows {allows}"
     if isinstance(item, Node):
-        taints = [own.key for own in item.spec.taints if own.effect != "PreferNoSchedule"]
+        taints = [taint.key for taint in item.spec.taints if taint.effect != "PreferNoSchedule"]
         state = f"has the taint {few_names(taints)}" if taints else f"has {some}"
         state = "is cordoned" if item.spec.unschedulable else state
         return f"it {fault.detail if fault else state}"
@@ -187,6 +191,8 @@ def _of_claim(claim: PersistentVolumeClaim, users: int, snapshot: Snapshot) -> s
 
 def waits_for_first_pod(claim: PersistentVolumeClaim, snapshot: Snapshot) -> bool:
     """Return whether a claim has no volume only because its class waits for a pod that uses it."""
-    own = snapshot.get(StorageClass, class_of(claim))
-    is_late = own is not None and own.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+    storage_class = snapshot.get(StorageClass, class_of(claim))
+    is_late = (
+        storage_class is not None and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+    )
     return is_late and not claim.spec.volume_name

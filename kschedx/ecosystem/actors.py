@@ -196,12 +196,17 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
             ("vpc.amazonaws.com/pod-eni",),
             "the control plane of EKS",
             check="Set ENABLE_POD_ENI=true in DaemonSet aws-node, and use no t instance types.",
-            limit="Each pod with a security group takes one, and the instance type fixes their number.",
+            limit=(
+                "Each pod with a security group takes one, "
+                "and the instance type fixes their number."
+            ),
         ),
         _controller(
             ("vpc.amazonaws.com/PrivateIPv4Address",),
             "the control plane of EKS",
-            check="Set enable-windows-ipam in ConfigMap amazon-vpc-cni, and check the cluster's role.",
+            check=(
+                "Set enable-windows-ipam in ConfigMap amazon-vpc-cni, and check the cluster's role."
+            ),
             limit="Each Windows pod takes one, and the instance type fixes their number.",
         ),
         KnownActor(
@@ -222,8 +227,8 @@ KNOWN_ACTORS: Final[Mapping[str, tuple[KnownActor, ...]]] = {
 UNLISTED_ACTOR: Final = KnownActor(())
 ACTOR_KEYS: Final = frozenset(
     (
-        *(key for own in KNOWN_ACTORS["taint"] for key in own.provides if "/" in key),
-        *(key for own in KNOWN_ACTORS["resource"] for key in own.hardware_labels),
+        *(key for actor in KNOWN_ACTORS["taint"] for key in actor.provides if "/" in key),
+        *(key for actor in KNOWN_ACTORS["resource"] for key in actor.hardware_labels),
     )
 )
 """The keys of startup taints, and of labels that show hardware. Redaction keeps them."""
@@ -232,4 +237,4 @@ ACTOR_KEYS: Final = frozenset(
 def known_actor(need: str, name: str) -> KnownActor:
     """Return the row for a kind of need and its name, or an empty one."""
     rows = KNOWN_ACTORS.get(need, ())
-    return next((own for own in rows if name.startswith(own.provides)), UNLISTED_ACTOR)
+    return next((actor for actor in rows if name.startswith(actor.provides)), UNLISTED_ACTOR)

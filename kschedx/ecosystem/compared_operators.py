@@ -71,9 +71,13 @@ class Additions(Record):
     def read_paths(self) -> dict[str, Any]:
         """The fields to keep of the resource, each with what it holds."""
         paths: dict[str, Any] = dict.fromkeys((*self.unknown, *self.overriding), Scalar.PRESENCE)
-        for own in self.helpers:
-            paths |= {own.enabled_by: Scalar.FLAG} if own.enabled_by not in own.replaced_by else {}
-            paths |= {own.replaced_by: RESOURCES} if own.replaced_by else {}
+        for helper in self.helpers:
+            paths |= (
+                {helper.enabled_by: Scalar.FLAG}
+                if helper.enabled_by not in helper.replaced_by
+                else {}
+            )
+            paths |= {helper.replaced_by: RESOURCES} if helper.replaced_by else {}
         return paths | ({self.more_labels: LABELS} if self.more_labels else {})
 
 

@@ -65,7 +65,7 @@ class DeployTool(Record):
     Some options only delay the pruning until the other objects are healthy.
     """
     ignore: tuple[Option, ...] = ()
-    """Options with which the tool leaves an object alone, whether the manifest has them or the object."""
+    """Options with which the tool leaves an object alone, in the manifest or on the object."""
     create_only: Option | None = None
     """Option of a manifest that the tool applies only if the object does not exist."""
     replace: Option | None = None
@@ -170,7 +170,10 @@ _ADD_ON: Final = Deliverer(
 )
 _EKS_ADD_ON: Final = Deliverer(
     "its EKS add-on",
-    "Change {item} in the configuration values of {name}.\nAn update of the add-on may undo a patch.",
+    (
+        "Change {item} in the configuration values of {name}.\n"
+        "An update of the add-on may undo a patch."
+    ),
     reverts=False,
 )
 MARK_LABELS: Final = (

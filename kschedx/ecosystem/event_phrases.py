@@ -39,7 +39,7 @@ EVENT_WORDS: Final = frozenset(
         "kubelet",
     )
 )
-"""Values of an event's reason, type and source component that stay readable in redacted snapshots."""
+"""Values of an event's reason, type and source component that redaction leaves readable."""
 
 
 class Meaning(Enum):
@@ -403,11 +403,14 @@ _QUOTED_WORD: Final = lazy_compile(r'"[^"\s]*"')
 _NO_PROSE: Final = lazy_compile(
     r'https?://\S+|(?<![a-z0-9.])[a-z0-9.]+(?:[-/][a-z0-9.]+)+|exceeded quota: ""'
 )
-"""The texts in which a single word says nothing: names, and Cluster Autoscaler's term for a limit."""
+"""The texts in which one word says nothing: names, and Cluster Autoscaler's term for a limit."""
 _NEXT_PULL: Final = lazy_compile(
     r", (?=rpc error: |failed to pull and unpack |initializing source )"
 )
-"""The start of a further error of a pull. The kubelet tries each credential, and joins the errors."""
+"""The start of a further error of a pull.
+
+The kubelet tries each credential, and joins the errors.
+"""
 _MAX_CHARACTERS: Final = 8192
 _UNSUITABLE: Final = lazy_compile(r"[:,;] (\d{1,4}) (?:node\(s\) |Insufficient |unsuitable groups)")
 
@@ -418,7 +421,10 @@ class Phrase(NamedTuple):
     meaning: Meaning
     template: str
     names: tuple[str, ...]
-    """The names that the phrase contains, such as that of a missing Secret. Redaction drops them."""
+    """The names that the phrase contains, such as that of a missing Secret.
+
+    Redaction drops them.
+    """
 
     @property
     def text(self) -> str:
@@ -437,7 +443,7 @@ def phrases_in(message: str) -> tuple[Phrase, ...]:
     message = message[-_MAX_CHARACTERS:]
     # A credential with which the image is not found has worked, whatever became of the others.
     pulls = map(_phrases_in, _NEXT_PULL.split(message) if _NEXT_PULL.search(message) else ())
-    absent = (own for own in pulls if own and own[0].meaning is Meaning.NOT_FOUND)
+    absent = (pull for pull in pulls if pull and pull[0].meaning is Meaning.NOT_FOUND)
     return next(absent, None) or _phrases_in(message)
 
 

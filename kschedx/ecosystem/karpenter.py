@@ -131,9 +131,9 @@ CORE: Final = frozenset(
     }
 )
 """Well-known labels that all Karpenter providers share."""
-INSTANCE_TYPE_LABELS: Final = CORE.union(*(own.type_labels for own in PROVIDERS.values())) - {
-    NODE_POOL
-}
+INSTANCE_TYPE_LABELS: Final = CORE.union(
+    *(provider.type_labels for provider in PROVIDERS.values())
+) - {NODE_POOL}
 """Node labels that Karpenter derives from the instance type, such as the GPU count.
 
 A node lacks such a label if its instance type does not define it.
@@ -166,5 +166,7 @@ def restricted(label: str) -> bool:
     domain = label.rpartition("/")[0]
     return label not in well_known(AWS) and (
         label == HOSTNAME
-        or any(domain == own or domain.endswith(f".{own}") for own in RESTRICTED_DOMAINS)
+        or any(
+            domain == reserved or domain.endswith(f".{reserved}") for reserved in RESTRICTED_DOMAINS
+        )
     )

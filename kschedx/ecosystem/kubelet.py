@@ -59,7 +59,7 @@ class MeantMemory(NamedTuple):
 
 
 def meant_memory(written: str) -> MeantMemory | None:
-    """Return what a memory limit such as "512m" or "512" stands for; None if its unit is plausible."""
+    """Return what a memory limit such as "512m" or "512" stands for; None if it is plausible."""
     if not (typo := re.fullmatch(r"([1-9]\d{1,3})(m?)", written)):
         return None
     means = "m means thousandths of a byte" if typo[2] else "a plain number means bytes"

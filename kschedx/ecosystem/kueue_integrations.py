@@ -11,7 +11,7 @@ class Integration(Record):
     framework: str = ""
     """The kind's name in the setting integrations.frameworks."""
     suspends: bool = False
-    """Whether Kueue suspends the object, alone or with its controller, and gates none of its pods."""
+    """Whether Kueue suspends the object, alone or with its controller, and gates no pod of it."""
     admits_each_pod: bool = False
     admits_each_group: bool = False
     keeps_queue: bool = False

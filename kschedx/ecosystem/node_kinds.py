@@ -10,7 +10,7 @@ from kschedx.ecosystem.node_groups import GKE_POOL, GROUP_LABELS
 from kschedx.ecosystem.taints import FARGATE
 
 NO_MACHINE: Final = (FARGATE, ("type", "virtual-kubelet"))
-"""Labels, as (key, value), of Fargate and virtual-kubelet nodes, which are not ordinary machines."""
+"""Labels, as (key, value), of Fargate and virtual-kubelet nodes, which are not real machines."""
 VIRTUAL_TAINT: Final = "virtual-kubelet.io/provider"
 MADE_BY_PROVIDER: Final = (*NO_MACHINE, (FARGATE[0], "auto"))
 """Labels, as (key, value), of nodes that users cannot add themselves, as in EKS Auto Mode."""

@@ -29,11 +29,11 @@ class Switchover(Record, kw_only=True):
     acts_once: bool = False
     """Whether it acts only at the moment of the cordon, and gives up if that fails."""
     deletes_pods: bool = False
-    """Whether it deletes a replica on a cordoned node to get a candidate, and a primary without any."""
+    """Whether it deletes a replica on a cordoned node to get a candidate, and a lone primary."""
 
 
 class HealthRule(Record):
-    """A budget that allows one eviction only while all pods are Ready and the cluster is healthy."""
+    """A budget that allows one eviction only while all pods are Ready and the cluster healthy."""
 
     healthy: str
     """The operator's word for a healthy cluster."""
@@ -44,7 +44,7 @@ class HealthRule(Record):
 
 
 class DomainSwap(Record):
-    """A budget over all pods that gives way to blocking budgets while one failure domain is down."""
+    """A budget over all pods that gives way to blocking budgets while a failure domain is down."""
 
     budget: str
     """The name of the budget over all pods. Those of the blocking budgets begin with it."""
@@ -195,8 +195,8 @@ SCRATCH_VOLUMES: Final[Mapping[str, tuple[str, ...]]] = {
 """The emptyDir volumes that operators add and that hold nothing worth keeping, by API group.
 
 A volume that holds the data if no storage is configured must never be listed. Those are RabbitMQ's
-`persistence`, `elasticsearch-data`, Strimzi's `data`, Prometheus's `*-db`, and Rook's `rook-data` and
-`ceph-daemon-data`.
+`persistence`, `elasticsearch-data`, Strimzi's `data`, Prometheus's `*-db`, and Rook's `rook-data`
+and `ceph-daemon-data`.
 """
 
 _SWAPS: Final = [rules.domains for rules in BUDGET_RULES.values() if rules.domains]

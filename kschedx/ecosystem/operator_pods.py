@@ -37,11 +37,11 @@ class RoleLabels(Record):
 
     def labels(self, stated: Any) -> dict[str, str]:
         """Return the labels for a value that `only_roles` returned."""
-        own = stated[NODE_ROLES] if isinstance(stated, dict) else stated
-        own = self.default if own is None else own
-        if own is None:
+        roles = stated[NODE_ROLES] if isinstance(stated, dict) else stated
+        roles = self.default if roles is None else roles
+        if roles is None:
             return {}
-        return {self.key.format(role): str(role in own).lower() for role in self.roles}
+        return {self.key.format(role): str(role in roles).lower() for role in self.roles}
 
 
 ECK_ROLES: Final = RoleLabels(
@@ -65,7 +65,9 @@ def only_roles(value: Any) -> Any:
 
 def _node_roles(config: Mapping[str, Any]) -> Any:
     nested = config.get("node")
-    flat = {f"node.{key}": own for key, own in nested.items()} if isinstance(nested, dict) else {}
+    flat = (
+        {f"node.{key}": value for key, value in nested.items()} if isinstance(nested, dict) else {}
+    )
     flat |= config
     stated = flat.get(NODE_ROLES)
     if stated is not None:
@@ -138,7 +140,10 @@ class PodRules(Record):
     part_names: Mapping[str, str] = field(default_factory=dict)
     """The name of each set whose field has another name."""
     replicas: Mapping[str, int] = field(default_factory=dict)
-    """The number of pods if the resource states none, by the field of the set. Otherwise it is 1."""
+    """The number of pods if the resource states none, by the field of the set.
+
+    Otherwise it is 1.
+    """
     at_least: tuple[str | int, ...] = ()
     """The fields or numbers that raise the number of pods, such as an autoscaler's minimum."""
     at_most: str = ""
@@ -154,7 +159,7 @@ class PodRules(Record):
     resources_in_pod_spec: bool = False
     """Whether a fix puts resources into the embedded pod spec, which older operators need."""
     pod_spec_overrides: bool = False
-    """Whether the embedded pod spec or containers are a strategic merge patch on the other fields."""
+    """Whether its embedded pod spec or containers are a strategic merge patch of other fields."""
     has_default_toleration: bool = False
     """Whether a resource without tolerations gets one from the operator's configuration."""
     memory_floor: str = ""
@@ -205,7 +210,11 @@ class PodRules(Record):
     def default_of(self, setting: str, in_pod: Any) -> Any:
         """Return the part of a pod's setting that is lost as soon as the resource states it."""
         first = (in_pod or [])[:1] if self.has_default_toleration and setting == TOLERATIONS else []
-        return [own for own in first if not own.get("key", "").startswith(_BUILT_IN)] or None
+        return [
+            toleration
+            for toleration in first
+            if not toleration.get("key", "").startswith(_BUILT_IN)
+        ] or None
 
 
 _NAME: Final = "app.kubernetes.io/name"
@@ -261,7 +270,8 @@ def _ray(kind: str, not_modelled: tuple[str, ...] = ()) -> PodRules:
         child=("ray.io", "RayCluster", "(-raycluster)?-[a-z0-9]{5}") if root else None,
         suspended=(*_SUSPENDED, (f"{group}.suspend", True)),
         not_modelled=not_modelled,
-        left_out="workers that Ray's autoscaler adds" + ", and its submitter" * (kind == "RayJob"),
+        left_out="workers that Ray's autoscaler adds"
+        + (", and its submitter" if kind == "RayJob" else ""),
     )
 
 
@@ -277,7 +287,9 @@ _CEPH: Final = PodRules(
     replicas={"mon": 3},
     shared_part="all",
     idle=(("external.enable", True),),
-    left_out="daemons other than mon, mgr and OSDs, the number of disks, and resources by device class",
+    left_out=(
+        "daemons other than mon, mgr and OSDs, the number of disks, and resources by device class"
+    ),
 )
 _OSDS: Final = replace(
     _CEPH,

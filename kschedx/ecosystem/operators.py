@@ -67,7 +67,7 @@ class Scalar(Enum):
 
 
 class Pause(Record):
-    """A mark on a custom resource with which its operator neither adds pods nor rolls out changes."""
+    """A mark on a custom resource whose operator then neither adds pods nor rolls out changes."""
 
     state: str
     mark: tuple[str, str] | None = None
@@ -101,17 +101,23 @@ class OwnerKind(Record):
     legend: str = ""
     """A clause that explains a placeholder in the paths of `fields`."""
     resource: str = ""
-    """The plural and the API version, as in "clusters/v1", if the kind is read through this table."""
+    """The plural and API version, as in "clusters/v1", if the kind is read through this table."""
     short: tuple[str, ...] = ()
     """Short names that kubectl accepts for the kind."""
     listed: bool = True
-    """Whether the kind is read from a live cluster. If not, manifests are compared with its pods."""
+    """Whether the kind is read from a live cluster.
+
+    If not, manifests are compared with its pods.
+    """
     placeholder: str = ""
     """The text in the paths that stands for a set of equal pods, if the kind has several sets."""
     parts: tuple[str, ...] = ()
-    """The values of `placeholder`. "nodeSets[name]" means each item of that list, named by `name`."""
+    """The values of `placeholder`.
+
+    "nodeSets[name]" means each item of that list, named by `name`.
+    """
     exact: Mapping[str, str] = field(default_factory=dict)
-    """The path to read for each setting whose entry in `fields` is only advice; "" reads nothing."""
+    """The path to read for a setting whose entry in `fields` is only advice; "" reads nothing."""
     other_paths: Mapping[str, Mapping[str, str]] = field(default_factory=dict)
     """Further places, written like `parts`, each with the path of each setting below it.
 
@@ -218,8 +224,8 @@ def _ceph_placement(prefix: str) -> dict[str, str]:
 
 def _ceph_daemon(resource: str, root: str, count: str, more: Mapping[str, Scalar]) -> OwnerKind:
     """Return the row of a kind of Rook that has one type of daemon, described at `root`."""
-    own = {RESOURCES: RESOURCES, _PRIORITY: _PRIORITY, REPLICAS: count}
-    paths = {**_ceph_placement("placement."), **own}
+    common = {RESOURCES: RESOURCES, _PRIORITY: _PRIORITY, REPLICAS: count}
+    paths = {**_ceph_placement("placement."), **common}
     return OwnerKind(
         fields={setting: f"{root}.{path}" for setting, path in paths.items()},
         then="",
@@ -257,7 +263,10 @@ def _workflow(resource: str, short: str, root: str = "") -> OwnerKind:
         other_paths={
             root.removesuffix("."): placement,
             f"{root}templates[].script": {RESOURCES: RESOURCES},
-            **{f"{root}templates[].{own}": {RESOURCES: RESOURCES} for own in WORKFLOW_CONTAINERS},
+            **{
+                f"{root}templates[].{container}": {RESOURCES: RESOURCES}
+                for container in WORKFLOW_CONTAINERS
+            },
         },
         settings={
             **_SUSPEND,
@@ -500,7 +509,7 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
         },
         settings={
             "external.enable": Scalar.FLAG,
-            **{f"{own}.allowMultiplePerNode": Scalar.FLAG for own in ("mon", "mgr")},
+            **{f"{daemon}.allowMultiplePerNode": Scalar.FLAG for daemon in ("mon", "mgr")},
             "storage.onlyApplyOSDPlacement": Scalar.FLAG,
             "storage.useAllNodes": Scalar.FLAG,
             DEVICE_CLASS_RESOURCES: Scalar.PRESENCE,
@@ -586,5 +595,5 @@ OWNER_KINDS: Final[Mapping[tuple[str, str], OwnerKind]] = {
 }
 """For each known custom resource, by (API group, kind), the fields that configure its pods."""
 PAUSE_MARKS: Final = tuple(
-    own.mark for kind in OWNER_KINDS.values() for own in kind.pauses if own.mark
+    pause.mark for kind in OWNER_KINDS.values() for pause in kind.pauses if pause.mark
 )

@@ -15,7 +15,7 @@ from kschedx.ecosystem.operators import OWNER_KINDS
 
 
 class Role(Record):
-    """The pods of an operator that are replaced at the same stage, such as a database's replicas."""
+    """The pods of an operator that are replaced in one stage, such as a database's replicas."""
 
     name: str
     labels: tuple[tuple[str, str], ...] = ()
@@ -35,7 +35,10 @@ class StuckPod(Enum):
 
 
 class Guard(StrEnum):
-    """A safety check that a resource can switch off. The values are the names of ECK's predicates."""
+    """A safety check that a resource can switch off.
+
+    The values are the names of ECK's predicates.
+    """
 
     BUDGET = "do_not_restart_healthy_node_if_MaxUnavailable_reached"
     LAST_OF_ROLE = "do_not_delete_last_master_if_all_master_ineligible_nodes_are_not_upgraded"
@@ -69,7 +72,10 @@ class Replacement(Record, kw_only=True):
     """Whether the pods of a role that are not Ready go before the others, in reverse order."""
     max_unavailable: int = 1
     max_unavailable_path: str = ""
-    """The field below the resource's `spec` that sets `max_unavailable`. Negative means no limit."""
+    """The field below the resource's `spec` that sets `max_unavailable`.
+
+    Negative means no limit.
+    """
     max_surge_path: str = ""
     """The field that limits the pods beyond the wanted number while StatefulSets are resized."""
     hold: HoldSetting | None = None
@@ -98,9 +104,9 @@ class Replacement(Record, kw_only=True):
     in_place_annotation: str = ""
     """The annotation of the resource that lets resources change in place if the node has room."""
     tier_order: tuple[tuple[tuple[str, str], ...], ...] = ()
-    """The labels of those `tiers` that get a higher version of the main image one after the other."""
+    """The labels of those `tiers` that get a higher version of the main image in turn."""
     quorum: int = 0
-    """The pods of the last role that a new version needs; with fewer, no deletion waits for Ready."""
+    """The pods of the last role that a new version needs; with fewer, no deletion waits."""
     passes_waiting_pods: bool = True
     """Whether it reaches a stuck pod behind a Ready, outdated one that has to wait."""
     bad_health: tuple[tuple[str, Guard], ...] = ()
@@ -186,7 +192,7 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
         refuses_downgrade=True,
         upgrades_from=((7, 17), (8, 18)),
         validates_pods=True,
-        tier_order=tuple(_eck_roles("data", f"data_{own}") for own in _COLDEST_FIRST),
+        tier_order=tuple(_eck_roles("data", f"data_{tier}") for tier in _COLDEST_FIRST),
         quorum=3,
         bad_health=(
             ("red", Guard.UNHEALTHY),
@@ -204,7 +210,9 @@ REPLACEMENTS: Final[Mapping[tuple[str, str], Replacement]] = {
             Role("primary", (("spilo-role", "master"), ("spilo-role", "primary"))),
         ),
         is_compared=True,
-        risk_when_stuck="From 2.0, Zalando's operator may replace an old replica at each sync, stuck or not.",
+        risk_when_stuck=(
+            "From 2.0, Zalando's operator may replace an old replica at each sync, stuck or not."
+        ),
         delay="Its operator may need 10 minutes to notice, and 30 more to replace the other pods.",
     ),
     ("monitoring.coreos.com", "Alertmanager"): _PROMETHEUS,

@@ -27,7 +27,7 @@ REQUEST_ANNOTATIONS: Final[Mapping[str, Mapping[str, str]]] = {
 
 
 def vpa_name_in(text: str) -> str:
-    """Return the VerticalPodAutoscaler's name from a `vpaUpdates` annotation, or "" if it has none."""
+    """Return the VerticalPodAutoscaler that a `vpaUpdates` annotation names, or else ""."""
     match = re.match(r"Pod resources updated by ([a-z0-9.-]{1,253}):", text)
     return match[1] if match is not None else ""
 

@@ -91,8 +91,8 @@ USUAL: Final = (
     ),
     Usual(r"max volume count", "Add a node, or move pods that have volumes.", "describe csinodes"),
     *(
-        Usual(re.escape(key), own.remedy.format(nodes="such a node"), _NODES)
-        for key, own in TROUBLES.items()
+        Usual(re.escape(key), trouble.remedy.format(nodes="such a node"), _NODES)
+        for key, trouble in TROUBLES.items()
     ),
     Usual(_TROUBLE_REASON, "Read the conditions of the nodes.", _NODES),
     Usual(

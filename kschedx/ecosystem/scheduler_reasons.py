@@ -185,7 +185,10 @@ MEANINGS: Final = (
     (r"request \S+: device class (\S+) does not exist", r"DeviceClass \1 does not exist", _DEVICES),
     (
         r'pod "\S+": ResourceClaim not created yet',
-        "the pod's ResourceClaim does not exist yet: the control plane creates it from its template",
+        (
+            "the pod's ResourceClaim does not exist yet: "
+            "the control plane creates it from its template"
+        ),
         "kubectl get resourceclaimtemplates -A",
     ),
     (r'could not find ResourceClaim "(\S+)"', r"ResourceClaim \1 does not exist", _DEVICES),

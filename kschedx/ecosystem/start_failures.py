@@ -60,8 +60,12 @@ MOUNT_ADVICE: Final[Advice] = {
     "reports more, lower that limit and recreate the pod.",
     Meaning.SHARE_DENIED: "Check that the share exists, and that it admits the node's address and "
     "credentials.",
-    Meaning.DENIED: "Check the permissions of the storage driver, and those of the volume or share.",
-    Meaning.UNREACHABLE: "Check the driver's pods, and the address, DNS and firewall of the storage.",
+    Meaning.DENIED: (
+        "Check the permissions of the storage driver, and those of the volume or share."
+    ),
+    Meaning.UNREACHABLE: (
+        "Check the driver's pods, and the address, DNS and firewall of the storage."
+    ),
     None: "Check what the message names, and read the log of the volume's driver.",
 }
 _NETWORK: Final = "Check that the pod of {plugin} runs on this node, and read its log."
@@ -158,8 +162,8 @@ ADDRESS_PLUGINS: Final = {
     "Could not allocate IP in range": AddressPlugin(
         "Whereabouts",
         per_node=False,
-        release="Check for addresses of deleted pods. To release them, run the reconciler of Whereabouts, or "
-        "remove them from its IPPool and OverlappingRangeIPReservations.",
+        release="Check for addresses of deleted pods. To release them, run the reconciler of "
+        "Whereabouts, or remove them from its IPPool and OverlappingRangeIPReservations.",
     ),
     "no IP addresses available": AddressPlugin(
         "host-local",

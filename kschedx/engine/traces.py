@@ -93,9 +93,9 @@ class AlikeNodes(Record, dict=True, eq=False):
     def trace_of(self, node: str) -> NodeTrace:
         if node == self.like.node:
             return self.like
-        own = iter(self.causes[node])
+        node_causes = iter(self.causes[node])
         verdicts = [
-            Verdict(v.plugin, tuple(islice(own, len(v.causes)))) for v in self.like.verdicts
+            Verdict(v.plugin, tuple(islice(node_causes, len(v.causes)))) for v in self.like.verdicts
         ]
         return NodeTrace(node, tuple(verdicts), self.like.fits_without_nominated)
 
@@ -247,7 +247,7 @@ class Traces(Mapping[str, NodeTrace]):
 
 
 class TracesBuilder:
-    """Collects the verdicts of one plugin after another, without making results for single nodes."""
+    """Collects the verdicts of one plugin after another, without results for single nodes."""
 
     def __init__(self, nodes: Mapping[str, NodeView], common: tuple[Verdict, ...]) -> None:
         """`common` has the verdicts that all nodes get first."""
@@ -281,8 +281,8 @@ class TracesBuilder:
         def like(name: str) -> NodeTrace:
             if name in exceptions:
                 return exceptions[name]
-            own = [self._verdicts[number] for number in self._keys[self._nodes[name]]]
-            return NodeTrace("", (*self._common, *own))
+            verdicts = [self._verdicts[number] for number in self._keys[self._nodes[name]]]
+            return NodeTrace("", (*self._common, *verdicts))
 
         rows = zip(count(), self._nodes, self._keys.values(), self._causes.values())
         return Traces(self._nodes, _group(rows, like))

@@ -77,7 +77,7 @@ class Evidence(Record, dict=True):
     if_tried: Evidence | None = None
     """For a pod that the scheduler skips, such as a gated one, the results if it were tried."""
     reason_if_tried: str = ""
-    """Why a skipped pod, such as a gated one, would stay Pending if it were tried; empty if it fits."""
+    """Why a skipped pod, such as a gated one, would stay Pending if tried; empty if it fits."""
     replay_autoscaler: Callable[[Pod], ScaleUp] | None = None
     """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
     ignores_autoscaler: bool = False
@@ -179,7 +179,10 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def _funnel_and_shortage(self) -> tuple[Funnel, Shortage | None]:
-        """The funnel and the shortage. A node that lacks several resources counts for the scarcest."""
+        """The funnel and the shortage.
+
+        A node that lacks several resources counts for the scarcest.
+        """
         recoverable = self.what_if.recoverable
         funnel = funnel_of(self.attempt, self.home, recoverable)
         shortage = Shortage.of(self.attempt, funnel, self.cluster)
@@ -210,8 +213,8 @@ class Evidence(Record, dict=True):
         found: dict[Hashable, set[str]] = {}
         for group in self.attempt.grouped.alike:
             for cause in group.like.causes:
-                for own in cause.failed if isinstance(cause, NodeAffinityMismatch) else ():
-                    found.setdefault(own[:3], set()).update(group.causes)
+                for failure in cause.failed if isinstance(cause, NodeAffinityMismatch) else ():
+                    found.setdefault(failure[:3], set()).update(group.causes)
         return found
 
     @cached_property
@@ -222,7 +225,7 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def scale_up(self) -> ScaleUp | None:
-        """What the autoscaler would do for the pod; None if there is none or the pod needs no new node."""
+        """What the autoscaler would do for the pod; None if there is none or no node is needed."""
         if self.situation not in LACKS_A_NODE:
             return None
         forecast = self.replay_autoscaler(self.pod) if self.replay_autoscaler else None
@@ -241,14 +244,14 @@ class Evidence(Record, dict=True):
 
     @cached_property
     def outcome(self) -> Replayed:
-        """The simulated scheduling result, in a form for comparison with the real scheduler's message."""
+        """The simulated scheduling result, to compare with the real scheduler's message."""
         if not self.replayed:
             return Replayed()
         return Replayed.of(self.attempt, has_what_if_changes=self.snapshot.has_what_if_changes)
 
     @cached_property
     def agreement(self) -> Agreement:
-        """The comparison of the simulated result with the message that the real scheduler recorded."""
+        """The comparison of the simulated result with the real scheduler's message."""
         return compare(self.pod, self.outcome)
 
     @cached_property

@@ -139,7 +139,7 @@ class Explanation(Record):
     diagnosis: ReportedDiagnosis
     """The main reason for the pods' state, as sentences and as machine-readable facts."""
     workloads: tuple[str, ...]
-    """The workloads of the pods, such as "Deployment prod/web", or "pod prod/low" for a bare pod."""
+    """The pods' workloads, such as "Deployment prod/web", or "pod prod/low" for a bare pod."""
     scheduler: str
     """The name of the scheduler that handles the pods."""
     node_count: int
@@ -150,7 +150,10 @@ class Explanation(Record):
     lacking_room: Hidden[RoomLack | None] = None
     """Where the pod lacks room; None unless more nodes are the usual remedy for its cause."""
     funnel: tuple[FunnelRow, ...] = ()
-    """The nodes that reject the pod, by their main cause. Permanent ones, such as taints, come first."""
+    """The nodes that reject the pod, by their main cause.
+
+    Permanent ones, such as taints, come first.
+    """
     needs_funnel: Hidden[bool] = False
     """Whether the short output shows `funnel`, because the sentences do not cover all nodes."""
     closest: ClosestNode | None = None
@@ -160,7 +163,7 @@ class Explanation(Record):
     winners: NodeNames = ()
     """Names of the nodes that the scheduler may choose. There are several if they tie."""
     sought: int | None = None
-    """The number of feasible nodes at which the scheduler stops searching; null if it checks all."""
+    """The number of feasible nodes at which the search stops; null if it checks all."""
     sought_by: str = ""
     """The scheduler setting that limits how many feasible nodes it searches for."""
     retry: str = ""
@@ -198,7 +201,7 @@ class Explanation(Record):
     not_modelled: tuple[str, ...] = ()
     """Plugins and features that affect the pod but that kschedx does not model."""
     otherwise: Explanation | None = None
-    """The result if the scheduler tried a pod that it skips, such as a gated one; otherwise null."""
+    """The result if the scheduler tried a pod that it skips, such as a gated one; else null."""
     also_blocked: AlsoBlocked | None = None
     """The expected result once the causes in `rejection` are fixed; null if there are none."""
     what_if: WhatIf = NOTHING
@@ -214,7 +217,7 @@ class Explanation(Record):
     nodes: tuple[NodeResult, ...] = ()
     """With --nodes, the result for each node. Those with the fewest causes come first."""
     reworded_count: Hidden[int] = 0
-    """Number of pods whose real scheduler message has the simulated reasons, but a different text."""
+    """Number of pods whose real scheduler message has the simulated reasons, but another text."""
 
     @property
     def pod(self) -> PodReference:

@@ -82,8 +82,8 @@ def no_node_wording(pod: str, evidence: Evidence) -> Wording:
     cause, others = short[node], [group for group in groups if node not in group.causes]
     unit, usable = evidence.unit(cause.resource), " that it may use" if others else ""
     amounts = (
-        f"That pod requests {unit.amount(cause.requested, needed=True)}, and the closest node, {node}, "
-        f"would have {unit.number(max(0, cause.allocatable - cause.used))} free."
+        f"That pod requests {unit.amount(cause.requested, needed=True)}, and the closest node, "
+        f"{node}, would have {unit.number(max(0, cause.allocatable - cause.used))} free."
     )
     reason = f"no node{usable} has enough free {unit.noun} for {pod}"
     if any(not group.stage.permanent for group in others):
@@ -258,7 +258,10 @@ class WaitingMember(Record):
     def message(self) -> str:
         """The reason why the pod is pending, in one sentence."""
         if self.blockers:
-            rows = (f"{own.subject} on {name_or_count(own.nodes)}" for own in self.blockers[:3])
+            rows = (
+                f"{blocker.subject} on {name_or_count(blocker.nodes)}"
+                for blocker in self.blockers[:3]
+            )
             return f"fits no node: {', '.join(rows)}"
         if self.causes and self.causes[0].code != GroupIncomplete.code:
             return "; ".join(cause.message for cause in self.causes)
@@ -329,7 +332,10 @@ class GroupExplanation(Record):
         if self.state is GroupState.FINISHED:
             return "its pods have ended"
         if self.state is GroupState.ADMITTED:
-            return f"its job {'has yet to create the pods' if self.stalled else 'creates the pods next'}"
+            return (
+                "its job "
+                f"{'has yet to create the pods' if self.stalled else 'creates the pods next'}"
+            )
         if self.state is GroupState.MAKES_ROOM:
             if self.leaving:
                 return "the pods in its way are still terminating"
@@ -353,7 +359,10 @@ class GroupExplanation(Record):
             yield f"It needs the room of {few_names(self._relative(self.evicted))}."
         elif self.leaving:
             nodes = few_names(sorted({member.node for member in self.waiting}))
-            yield f"Volcano has chosen {nodes}, and needs the room of {few_names(self._relative(self.leaving))}."
+            yield (
+                f"Volcano has chosen {nodes}, "
+                f"and needs the room of {few_names(self._relative(self.leaving))}."
+            )
         elif self.state.waits:
             if self.obstacle is not None and self._is_behind:
                 yield f"Once those pods are placed, {self.obstacle.reason}."
@@ -397,7 +406,10 @@ class GroupExplanation(Record):
             return reading_step("Wait until those pods have terminated.") if self.leaving else None
         namespace, _, name = self.overdue[0].partition("/")
         return reading_step(
-            f"Find out why {self._relative(self.overdue)[0]} does not end: check its finalizers and its node.",
+            (
+                f"Find out why {self._relative(self.overdue)[0]} does not end: "
+                "check its finalizers and its node."
+            ),
             kubectl("get", "pod", name, "-n", namespace, "-o", "yaml"),
         )
 
@@ -516,10 +528,13 @@ def _stalled(group: Group, evicted: Sequence[str], cluster: ClusterView) -> Iter
     waiting = [cluster.waiting[m.pod].pod for m in group.members if m.pod in cluster.waiting]
     items: list[Object] = [*waiting, *(view.pod for view in map(cluster.find, evicted) if view)]
     items = items or list(filter(None, [cluster.snapshot.get(PodGroup, group.key)]))
-    created = (cluster.calendar.seconds(own.metadata.creation_timestamp) or 0 for own in items)
+    created = (cluster.calendar.seconds(item.metadata.creation_timestamp) or 0 for item in items)
     age = -max(created, default=0)
     if age > RETRY_SECONDS and not cluster.snapshot.has_what_if_changes:
-        yield f"Volcano normally acts within seconds, but the gang has waited for {format_duration(age)}."
+        yield (
+            "Volcano normally acts within seconds, "
+            f"but the gang has waited for {format_duration(age)}."
+        )
         if recorded := next(filter(None, map(quoted_reason, waiting)), ""):
             yield f"Its last message is {recorded}."
 

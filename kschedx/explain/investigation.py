@@ -1,8 +1,8 @@
 """The investigation: from what blocks a pod to whose fault that is.
 
-A diagnosis declares what the pod needs. Each need has an actor, and a broken actor is investigated in
-the same way. Comparisons and the reports of nearby objects add further leads. No lead changes the
-diagnosis's code or facts.
+A diagnosis declares what the pod needs. Each need has an actor, and a broken actor is investigated
+in the same way. Comparisons and the reports of nearby objects add further leads. No lead changes
+the diagnosis's code or facts.
 """
 
 from collections.abc import Iterator, Sequence
@@ -42,7 +42,10 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.snapshot.snapshot import key_of
 
 _MAX_DEPTH: Final = 3
-"""A pod, the agent that it waits for, and what that agent waits for. Longer chains are guesswork."""
+"""A pod, the agent that it waits for, and what that agent waits for.
+
+Longer chains are guesswork.
+"""
 _MAX_WORDS: Final = 19
 """A headline has 25 words, and its subject and state take up to 6."""
 _MAX_SENTENCES: Final = 5
@@ -165,13 +168,13 @@ class Investigation(Record, dict=True):
     @cached_property
     def manual_steps(self) -> tuple[ManualStep, ...]:
         """The advice that no replay can test. The repair of the deepest fault comes first."""
-        own, lead = list(self.diagnosis.manual_steps(self.evidence)), self.decisive
+        steps, lead = list(self.diagnosis.manual_steps(self.evidence)), self.decisive
         if lead is not None and lead.steps:  # its step says where to look, and comes first
             least = lead.steps[0].approach
-            kept = (step for step in own if step.changes or step.always)
-            own = [replace(step, approach=max(step.approach, least)) for step in kept]
+            kept = (step for step in steps if step.changes or step.always)
+            steps = [replace(step, approach=max(step.approach, least)) for step in kept]
         if not self.is_stuck and (wait := wait_step(self.evidence)) is not None:
-            own.insert(0, wait)
+            steps.insert(0, wait)
         first = lead.steps if lead is not None else ()
         others = (
             replace(step, approach=Approach.JOIN)  # a guess comes after the plain remedy
@@ -181,7 +184,7 @@ class Investigation(Record, dict=True):
             if each is not lead
             for step in each.steps
         )
-        return tuple(dict.fromkeys((*first, *own, *others)))
+        return tuple(dict.fromkeys((*first, *steps, *others)))
 
     @property
     def edits(self) -> tuple[Edits, ...]:
@@ -195,7 +198,7 @@ def investigate(evidence: Evidence, path: frozenset[str] = frozenset()) -> Inves
     diagnosis = diagnose(evidence)
     needs = tuple(diagnosis.needs(evidence))
     asked = {(need.kind, need.name) for need in needs}
-    general = (own for own in general_needs(evidence) if (own.kind, own.name) not in asked)
+    general = (added for added in general_needs(evidence) if (added.kind, added.name) not in asked)
     by_subject = {lead.subject: lead for lead in node_not_ready(evidence)}
     if evidence.subject is None and (machine := next(missing_machine(evidence), None)):
         by_subject[machine.subject] = machine
@@ -249,7 +252,7 @@ def leads_for(need: Need, evidence: Evidence, path: frozenset[str] = frozenset()
 
 
 def _undeclared(lead: Lead, need: Need, evidence: Evidence) -> Lead:
-    """Adapt a lead that the diagnosis does not speak of: drop it to the details, or say what it brings."""
+    """Adapt a lead that the diagnosis omits: move it to the details, or say what it brings."""
     if not lead.in_headline:
         return replace(lead, sentences=(), steps=())
     is_seen = lead.certainty is Certainty.SEEN
@@ -273,10 +276,12 @@ def _follow(
     else:
         return None
     found = investigate(inner, path)
-    own = found.diagnosis
-    lead = Lead(own.code, object_name(item), own.reason(inner), Certainty.SEEN, found.leads)
-    lead = replace(lead, source=own.origin(inner), in_headline=True, steps=found.manual_steps)
+    diagnosis = found.diagnosis
+    lead = Lead(
+        diagnosis.code, object_name(item), diagnosis.reason(inner), Certainty.SEEN, found.leads
+    )
+    lead = replace(lead, source=diagnosis.origin(inner), in_headline=True, steps=found.manual_steps)
     is_off = isinstance(item, Scalable) and not item.replicas
-    is_stuck = isinstance(item, Pod) and (own.code != "fits-now" or item.spec.node_name)
-    is_sure = own.is_fault or found.decisive or is_off or is_stuck
+    is_stuck = isinstance(item, Pod) and (diagnosis.code != "fits-now" or item.spec.node_name)
+    is_sure = diagnosis.is_fault or found.decisive or is_off or is_stuck
     return Followed(lead, bool(is_sure))

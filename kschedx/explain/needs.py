@@ -20,7 +20,7 @@ Most images are pulled in that time, and most volumes are created.
 AGENT_SECONDS: Final = 600
 """The agents of a new node start one after another, and each pulls its image."""
 GIVE_UP_SECONDS: Final = 900
-"""Autoscalers give up on a node that has not joined, and the scheduler on a pod that a plugin holds."""
+"""Autoscalers give up on a node that has not joined, and the scheduler on a held pod."""
 
 
 class NeedKind(enum.StrEnum):

@@ -34,7 +34,7 @@ class Repair(Record):
     """The nodes that change, as they would be."""
 
     def replay(self, evidence: Evidence) -> Evidence | None:
-        """Return the evidence about the pod after the repair; None if it then gets a node, or may."""
+        """Return the evidence about the pod after the repair; None if it may then get a node."""
         if evidence.replay_in is None:
             return None
         pod = self.change_pod(evidence.pod)

@@ -28,7 +28,7 @@ from kschedx.explain.resources.room import daemon_requests
 
 
 class Situation(enum.StrEnum):
-    """The classification of a pod's scheduling state, in the order of lists: the most severe first."""
+    """The classes of a pod's scheduling state, in the order of lists: the most severe first."""
 
     REJECTED_BEFORE_NODES = "rejected-before-nodes"
     """The pod is rejected before any node is checked, typically for a missing or unbound claim."""

@@ -106,7 +106,7 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
     fix = replace(fix, dips=fix.dips or tuple(filter(None, [restart.dip])))
     places = _places(fix, words)
     lasting = tuple(dict.fromkeys(sentence for place in places for sentence in place.sentences))
-    if any(own.step.code == RecreatePods.code for own in places):  # the fix says so already
+    if any(place.step.code == RecreatePods.code for place in places):  # the fix says so already
         lasting = tuple(sentence for sentence in lasting if sentence != MAY_NEED_DELETION)
     fix = replace(fix, steps=tuple(place.step for place in places), lasting=lasting)
     diffs = (*_diffs(fix.steps, words), *(place.diff for place in places if place.diff))
@@ -204,7 +204,7 @@ def _warning(fix: Fix, words: Wording) -> str:
 
 
 def _outcome(fix: Fix, words: Wording, *, starts_rollout: bool) -> Iterator[str]:
-    """Yield sentences on what the fix achieves, any rollout it starts, and any loss of Ready pods."""
+    """Yield sentences on what the fix achieves, any rollout, and any loss of Ready pods."""
     effects = list(_default_effects(fix, words) if fix.effects is None else fix.effects)
     if starts_rollout and fix.effects is None and fix.complete and _places_all(fix):
         fit = "all pods then fit" if fix.waiting_count else "the pod then fits"

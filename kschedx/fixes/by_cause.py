@@ -199,7 +199,7 @@ def _has_data_on_node(pod: Pod) -> bool:
 
 
 def without_node_affinity(pod: Pod) -> Iterator[Edit]:
-    """Yield the edit that removes the required node affinity, unless the pod is tied to its node."""
+    """Yield the edit that removes the required node affinity, unless the pod is tied to a node."""
     required = pod.spec.required_nodes
     if required is not None and not (is_one_per_node(pod) or _has_data_on_node(pod)):
         terms = required.node_selector_terms

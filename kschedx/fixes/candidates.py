@@ -188,11 +188,13 @@ def _per_node(
             options = [list(propose(cause, on)) for cause in _causes(trace)]
             if on.node.lowest_priority < on.pod.priority:  # preemption may make the room
                 opening = (
-                    own
-                    for own, cause in zip(options, _causes(trace), strict=True)
+                    edits
+                    for edits, cause in zip(options, _causes(trace), strict=True)
                     if cause.outcome is not Outcome.UNSCHEDULABLE
                 )
-                yield from filter(None, [_merge_edits(tuple(own[0] for own in opening if own))])
+                yield from filter(
+                    None, [_merge_edits(tuple(edits[0] for edits in opening if edits))]
+                )
             if all(options):
                 sets = (_merge_edits(chosen) for chosen in product(*options))
                 yield from islice(sorted(sets, key=_rank), _MAX_SETS_PER_NODE)
@@ -271,7 +273,7 @@ def _fewer_replicas(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     if edit is None:
         return
     owner = attempt.pod.pod.metadata.controller
-    own = {
+    node_of_pod = {
         pod.key: cluster.nodes[name]
         for name, pods in cluster.pods_in_namespace(attempt.pod.namespace).items()
         for pod in pods
@@ -283,14 +285,14 @@ def _fewer_replicas(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     def leaves_no_place(cause: Cause, node: NodeView) -> bool:
         match cause:
             case PodToBeApartFrom(pod=other) | HostPortTaken(holder=other):
-                return other in own
+                return other in node_of_pod
             case ClaimInUse():
-                return any(other in own for other in cause.pods)
+                return any(other in node_of_pod for other in cause.pods)
             case InsufficientResource() | TooManyPods():
                 return len(cluster.nodes) == 1 or is_local(node.node) or most_wait
         return False
 
-    traces = ((attempt.traces.get(node.name), node) for node in own.values())
+    traces = ((attempt.traces.get(node.name), node) for node in node_of_pod.values())
     if any(leaves_no_place(c, node) for trace, node in traces if trace for c in trace.causes):
         yield (edit,)
 
@@ -390,7 +392,7 @@ def affinity_partners(pod: PodView, node: NodeView, cluster: ClusterView) -> tup
 
 
 def is_affinity_partner(pod: PodView, other: PodView, cluster: ClusterView) -> bool:
-    """Return whether `other` matches all terms of the pod's required pod affinity, if it has one."""
+    """Return whether `other` matches all terms of the pod's required pod affinity, if any."""
     terms, namespace = pod.affinity.required, other.namespace
     labels = cluster.namespace_labels(namespace) if terms else {}
     return bool(terms) and all(term.matches(namespace, other.labels, labels) for term in terms)

@@ -137,13 +137,13 @@ def replace_command(item: Sequence[str], *patches: object, then: Sequence[str] =
     "default"). Each patch is a JSON patch, or a merge patch if it is a dict.
     """
     changes = (
-        ("--type=merge" if isinstance(own, dict) else "--type=json", "-p", compact_json(own))
-        for own in patches
-        if own
+        ("--type=merge" if isinstance(patch, dict) else "--type=json", "-p", compact_json(patch))
+        for patch in patches
+        if patch
     )
     commands = (
         kubectl("get", *item, "-o", "json"),
-        *(kubectl("patch", "--local", "-f", "-", *own, "-o", "json") for own in changes),
+        *(kubectl("patch", "--local", "-f", "-", *change, "-o", "json") for change in changes),
         kubectl(*then, "-f", "-"),
     )
     return join_commands(commands, " | ")
@@ -168,17 +168,21 @@ def log_command(pod: Pod, container: str = "") -> str:
     By default, that is the only container, or else all of them.
     """
     name = container or "".join(
-        own.name for own in pod.spec.containers if not pod.spec.containers[1:]
+        only.name for only in pod.spec.containers if not pod.spec.containers[1:]
     )
     statuses = (*pod.status.init_container_statuses, *pod.status.container_statuses)
     crashed = any(
-        (own.restart_count and not own.ready and (container or own.state != ContainerState()))
-        or (own.state.waiting and own.state.waiting.reason == "CrashLoopBackOff")
-        for own in statuses
-        if own.name == name
+        (
+            status.restart_count
+            and not status.ready
+            and (container or status.state != ContainerState())
+        )
+        or (status.state.waiting and status.state.waiting.reason == "CrashLoopBackOff")
+        for status in statuses
+        if status.name == name
     )
     which = ("-c", name) if name else ("--all-containers",)
-    previous = ("--previous",) * (crashed and not pod.terminal)
+    previous = ("--previous",) if crashed and not pod.terminal else ()
     return kubectl("logs", pod.name, "-n", pod.namespace, *which, *previous)
 
 
@@ -188,7 +192,8 @@ def describe_command(item: Object) -> str:
     if isinstance(item, OtherObject):
         group, kind, name = item.identity
         kind = f"{kind}.{group}"
-    return kubectl("describe", kind.lower(), name, *(("-n", item.namespace) * bool(item.namespace)))
+    namespace = ("-n", item.namespace) if item.namespace else ()
+    return kubectl("describe", kind.lower(), name, *namespace)
 
 
 def compact_json(value: object) -> str:

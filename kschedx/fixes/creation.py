@@ -1,4 +1,4 @@
-"""The edits that are worth a try against each reason why the API server refuses a workload's pods."""
+"""The edits to try against each reason why the API server refuses a workload's pods."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -60,8 +60,8 @@ def edits_against(refusal: CreationRefusal, item: Workload, admission: Admission
         case CreationRefusal(code="service-account-missing") if refusal.name:
             yield Approach.JOIN, CreateServiceAccount(refusal.name)
         case CreationRefusal(code="priority-class-missing"):
-            specs = (own.spec for own in admission.snapshot.all(Pod).values())
-            values = (own.priority for own in specs if own.priority_class_name == refusal.name)
+            specs = (stored.spec for stored in admission.snapshot.all(Pod).values())
+            values = (spec.priority for spec in specs if spec.priority_class_name == refusal.name)
             if (value := next(values, None)) is not None:
                 yield Approach.REPAIR, CreatePriorityClass(refusal.name, value)
             yield Approach.GIVE_UP, RemovePriorityClass()
@@ -81,7 +81,7 @@ def _for_security(refusal: SecurityRefusal, item: Workload, admission: Admission
 
 def _for_resources(refusal: ResourceRefusal, pod: Pod) -> Candidates:
     name, (first, *others) = refusal.resource, containers_of(pod.spec) or (Container(),)
-    container = next((own for own in others if own.name == refusal.container), first)
+    container = next((refused for refused in others if refused.name == refusal.container), first)
     request = amount(name, container.resources.requests.get(name, 0))
     for side, quantity in refusal.accepted.items() if refusal.container or not others else ():
         if side == "requests" and (lower := amount(name, quantity)) < request:
@@ -94,9 +94,12 @@ def _required_amounts(required: str, pod: Pod) -> SetResources:
     """Return the edit that sets what a quota requires. A limit is at least the request."""
     side, _, name = required.rpartition(".")
     amounts = tuple(
-        (own.name, max(_USUAL_AMOUNTS[name], own.resources.requests.get(name, 0), key=nano))
-        for own in containers_of(pod.spec)
-        if name not in getattr(own.resources, side or "requests")
+        (
+            container.name,
+            max(_USUAL_AMOUNTS[name], container.resources.requests.get(name, 0), key=nano),
+        )
+        for container in containers_of(pod.spec)
+        if name not in getattr(container.resources, side or "requests")
     )
     return SetResources(side or "requests", name, amounts)
 
@@ -140,13 +143,14 @@ def lower_without_surge(refusal: CreationRefusal, item: Workload, admission: Adm
 
 
 def _for_quota(refusal: QuotaRefusal, item: Workload, admission: Admission) -> Candidates:
-    """Yield edits that make room for all pods, and for the surge of a rollout that replaces some."""
+    """Yield edits that make room for all pods, and for the surge of a rollout."""
     snapshot, resource = admission.snapshot, refusal.resource
     pods = living(pods_of(snapshot, item))
     surge = item.surge_pods if isinstance(item, Rollable) and pods else 0
     stored = snapshot.get(type(item), key_of(item)) or item
     rolls = stored.template != item.template or bool(outdated(item, pods, snapshot))
-    more = 1 if resource == REPLICA_SETS else max(item.desired_pods - len(pods) + surge * rolls, 1)
+    missing = item.desired_pods - len(pods) + (surge if rolls else 0)
+    more = 1 if resource == REPLICA_SETS else max(missing, 1)
     yield Approach.ADD_CAPACITY, RaiseQuota(refusal.quota, resource, refusal.hard_for(more))
     hard = snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource]
     if lower := _lower_request(refusal, item, admission, item.desired_pods + surge):

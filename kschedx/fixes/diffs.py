@@ -117,7 +117,7 @@ def _item_lines(before: dict[str, Any], after: dict[str, Any]) -> Iterator[tuple
 
 
 def _identity(before: dict[str, Any], after: dict[str, Any]) -> str:
-    """Return a YAML line that identifies a changed list item, such as "name: app"; "" if none does."""
+    """Return a YAML line that identifies a changed list item, such as "name: app", or else ""."""
     if name := before.get("metadata", {}).get("name"):
         return f"metadata: {_flow({'name': name})}"
     keys = (key for key in _ITEM_KEYS if key in before and before[key] == after.get(key))

@@ -193,13 +193,18 @@ class MoveOutcome(enum.StrEnum):
 
     FOUND = "found"
     NONE = "none"
-    """The search has tried all its ways with up to five moves. The scheduler places each moved pod."""
+    """The search has tried all its ways with up to five moves.
+
+    The scheduler places each moved pod.
+    """
     LIMIT = "limit"
     """The search has used up its budget of work."""
 
 
 _NO_MOVES: Final[Mapping[MoveOutcome | None, str]] = {
-    MoveOutcome.NONE: "kschedx has tried all its ways to move up to five pods, and none makes room.",
+    MoveOutcome.NONE: (
+        "kschedx has tried all its ways to move up to five pods, and none makes room."
+    ),
     MoveOutcome.LIMIT: "The search for pods to move stopped at its limit, so a way may exist.",
 }
 
@@ -234,7 +239,7 @@ class Fixes(Record):
 
     @property
     def warning(self) -> str:
-        """The first warning against a destructive fix that users are likely to try; empty if none."""
+        """The first warning against a destructive fix that users often try; empty if none."""
         return next((fix.warning for fix in self.avoid if fix.warning), "")
 
     @property

@@ -81,7 +81,7 @@ def harm(edits: Sequence[Edit], pod: Pod, cluster: ClusterView, forced: Sequence
     """
     judged = (edit for edit in edits if edit not in forced and type(edit) in _RULES)
     reasons = (reason for edit in judged for reason in _RULES[type(edit)](edit, pod, cluster))
-    cuts = {own.resource: own.after for own in edits if isinstance(own, LowerRequest)}
+    cuts = {edit.resource: edit.after for edit in edits if isinstance(edit, LowerRequest)}
     return _join((refusal_of_memory(cuts, pod, cluster) if cuts else "", *reasons))
 
 
@@ -186,8 +186,8 @@ def rollout_harm(  # noqa: PLR0913 - the results of two simulations
         them = agree(len(lost), "it", "them")
         reasons.append(f"it evicts {join_names(lost)}, and nothing recreates {them}")
     elif any(isinstance(edit, RaisePriority) for edit in edits):
-        own = workload_name(pod, cluster.snapshot, "")
-        others = [v for v in evicted if workload_name(v, cluster.snapshot, "") != own]
+        its_workload = workload_name(pod, cluster.snapshot, "")
+        others = [v for v in evicted if workload_name(v, cluster.snapshot, "") != its_workload]
         running = [v for v in others if v.spec.node_name and v.key not in evicted_anyway]
         waiting = sum(not victim.spec.node_name for victim in others)  # they lose nothing
         if running and displaced > waiting:
@@ -409,10 +409,12 @@ def _fewer_replicas_harm(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -
     if operated is not None or (policy is not None and policy.when_scaled == "Delete"):
         used = [
             key
-            for own in pods_of(cluster.snapshot, owner)
-            for key, _ in (() if own.spec.node_name else bound_volumes(own, cluster.snapshot))
-            if is_own_claim(key, own)
-            and not is_unused(cluster.snapshot.all(PersistentVolumeClaim)[key], own, cluster)
+            for replica in pods_of(cluster.snapshot, owner)
+            for key, _ in (
+                () if replica.spec.node_name else bound_volumes(replica, cluster.snapshot)
+            )
+            if is_own_claim(key, replica)
+            and not is_unused(cluster.snapshot.all(PersistentVolumeClaim)[key], replica, cluster)
         ]
         if used:
             yield f"the data of {join_names(used)} may be deleted with the replicas"

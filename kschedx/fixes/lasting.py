@@ -93,11 +93,11 @@ def make_lasting(
     owners = [(each.kind, each.name) for each in controllers(words.pod, snapshot)]
     if top := top_controller_of(words.pod, snapshot):
         owners.append((top.kind, top.name))
-    own = target.namespace == words.pod.namespace and (target.kind, target.name) in owners
-    operated = operator_of_pod(words.pod, snapshot) if own else item and operator_of(item)
+    is_pods_owner = target.namespace == words.pod.namespace and (target.kind, target.name) in owners
+    operated = operator_of_pod(words.pod, snapshot) if is_pods_owner else item and operator_of(item)
     if operated and not (edit is not None and edit.in_custom_resource):
         edits = () if edit is None else (*earlier, edit)
-        return _in_operator(step, edits, operated, words, own=own)
+        return _in_operator(step, edits, operated, words, is_pods_owner=is_pods_owner)
     source = deliverer(item, snapshot) if item is not None else None
     if item is not None and _is_refused(step, item, words):
         advice = (
@@ -128,7 +128,7 @@ def with_deletion(places: list[Lasting], edits: Sequence[Edit], words: Wording) 
     elif not (row.ignores_priority and all(isinstance(e, RaisePriority) for e in changes)):
         return places
     step = replace(RecreatePods((pod.key,)).step(pod, words.cluster), prerequisite=wait)
-    others = (own for own in places if own.step.code != step.code)
+    others = (place for place in places if place.step.code != step.code)
     return [*others, Lasting(step, (row.delay,) if row.delay else ())]
 
 
@@ -142,12 +142,12 @@ def _is_refused(step: Step, item: Object, words: Wording) -> bool:
 
 
 def template_source(manual: ManualStep, words: Wording) -> Lasting:
-    """Add advice to a manual step on where to change a template that an operator or a tool manages."""
+    """Tell in a manual step where to change a template that an operator or a tool manages."""
     pod, snapshot, step = words.pod, words.cluster.snapshot, manual.instructions
     if operated := operator_of_pod(pod, snapshot):
         if manual.prefers_anti_affinity:
             step = replace(step, target=ObjectIdentity.of(pod))
-            return _in_operator(step, [manual], operated, words, own=True)
+            return _in_operator(step, [manual], operated, words, is_pods_owner=True)
         return Lasting(step, (_set_in(operated, "the pod"),))
     top = top_controller_of(pod, snapshot)
     target = ObjectIdentity(top.kind, pod.namespace, top.name) if top else ObjectIdentity.of(pod)
@@ -159,7 +159,7 @@ def template_source(manual: ManualStep, words: Wording) -> Lasting:
 def _in_autoscaler(
     step: Step, replicas: int | None, item: Object | None, words: Wording
 ) -> Lasting | None:
-    """Redirect a change of replicas to the autoscaler that would revert it; None if there is none."""
+    """Redirect a change of replicas to the autoscaler that would revert it; None without one."""
     target, snapshot = step.target, words.cluster.snapshot
     if replicas is None or target is None:
         return None
@@ -190,11 +190,11 @@ def _set_in(operated: Operated, owned: str, verb: str = "owns") -> str:
 
 
 def _in_operator(
-    step: Step, edits: Sequence[Edit], operated: Operated, words: Wording, *, own: bool
+    step: Step, edits: Sequence[Edit], operated: Operated, words: Wording, *, is_pods_owner: bool
 ) -> Lasting:
     """Move a step into the custom resource. `edits` ends with the step's edit, if it has one."""
     assert step.target is not None
-    holder, places = _holder(edits[-1], words) if own and edits else (None, ())
+    holder, places = _holder(edits[-1], words) if is_pods_owner and edits else (None, ())
     inherited = holder not in (None, operated)
     operated = holder or operated
     known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
@@ -207,14 +207,16 @@ def _in_operator(
     patch, job = None, RecreateJob.of(pod, snapshot)
     job_stays = job and not job.step(pod, words.cluster).command
     is_partial = job_stays or words.planned or (words.several_sets and known.parts)
-    if own and edits and resource and not (resource.metadata.controller or is_partial):
+    if is_pods_owner and edits and resource and not (resource.metadata.controller or is_partial):
         patch = resource_patch(resource, part_of(operated, pod), pod, edits)
     command = patch.command if patch and not source else ""
     reverted = step.command and not command
     owned = f"the {step.target.kind} and may undo a patch" if reverted else "the pod"
     item = find_object(step.target, snapshot)
     by_label = item and item.kind_name == "StatefulSet" and not item.metadata.owner_references
-    fields, diff = _fields(edits[-1] if edits else None, operated, words, places, own=own)
+    fields, diff = _fields(
+        edits[-1] if edits else None, operated, words, places, is_pods_owner=is_pods_owner
+    )
     verb = "manages" if by_label or inherited else "owns"
     untested = known.resource and (operated.group, operated.kind) not in COMPARED
     sentences = [_set_in(operated, owned, verb), NOT_COMPARED if untested else "", *fields]
@@ -230,7 +232,7 @@ def _in_operator(
 
 
 def _holder(edit: Edit, words: Wording) -> tuple[Operated | None, tuple[str, ...]]:
-    """Return the resource and its fields that hold the node rules which an edit changes, if known."""
+    """Return the resource and fields that hold the node rules that an edit changes, if known."""
     kept = node_rules(edit.apply_to_pod(words.pod) if isinstance(edit, PodEdit) else words.pod)
     changed = [rule for rule in node_rules(words.pod) if rule not in kept]
     stated = stated_rules(words.pod, words.cluster.snapshot) if changed else None
@@ -240,9 +242,14 @@ def _holder(edit: Edit, words: Wording) -> tuple[Operated | None, tuple[str, ...
 
 
 def _fields(
-    edit: Edit | None, operated: Operated, words: Wording, places: Sequence[str], *, own: bool
+    edit: Edit | None,
+    operated: Operated,
+    words: Wording,
+    places: Sequence[str],
+    *,
+    is_pods_owner: bool,
 ) -> tuple[list[str], Diff | None]:
-    """Return sentences on the resource's fields for an edit and on how they take effect, and a diff."""
+    """Return sentences on the resource's fields for an edit and on their effect, and a diff."""
     known, pod, snapshot = operated.known, words.pod, words.cluster.snapshot
     sentences = []
     fields = ResourceFields.of(operated, pod, snapshot)
@@ -257,7 +264,7 @@ def _fields(
         if (
             known.pod_spec
             and settings
-            and all(f".{NODE_AFFINITY}" in own or own.endswith(SELECTOR) for own in places)
+            and all(f".{NODE_AFFINITY}" in place or place.endswith(SELECTOR) for place in places)
         ):
             before, after = (fields.without_copies(spec, snapshot) for spec in (before, after))
             diff = diff_of(str(operated), before, after, fields.pod_spec)
@@ -272,7 +279,7 @@ def _fields(
     sentences += dict.fromkeys(known.notes.get(each, "") for each in settings)
     if settings == [REPLICAS] and not known.scales_down:
         sentences.append("Its operator refuses to scale down, so you cannot undo this.")
-    if own:
+    if is_pods_owner:
         sentences += _after_change(edit, settings, operated, words)
     return sentences, diff
 

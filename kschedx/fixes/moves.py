@@ -87,7 +87,7 @@ class MoveSearch:
         may_move: Callable[[PodView], bool] = lambda _: True,
         suspects: Iterable[Collection[str]] = (),
     ) -> None:
-        """`suspects` are sets of pods that may be in the way otherwise than by taking a node's room.
+        """`suspects` are sets of pods that may be in the way, other than by their requests.
 
         Examples are pods that hold devices, and pods that a rule counts in a whole zone.
         """
@@ -129,7 +129,7 @@ class MoveSearch:
         return replace(alone, rivals=tuple(pod.key for pod in faster))
 
     def in_order(self, keys: Sequence[str]) -> tuple[MovePod, ...]:
-        """Return the moves of these pods, with all their nodes cordoned; none if one fits nowhere."""
+        """Return the moves of these pods, with all their nodes cordoned; none if one cannot fit."""
         pods = list(filter(None, map(self._start.cluster.find, keys)))
         nodes = tuple(dict.fromkeys(pod.pod.spec.node_name for pod in pods))
         self._work_left = math.inf
@@ -190,7 +190,7 @@ class MoveSearch:
                 yield from self._free_together(state, limit)
 
     def _free_together(self, state: _State, limit: int) -> Iterator[_State]:
-        """Free a node for each waiting pod at once, as a moved pod would prefer the next of them."""
+        """Free a node for each waiting pod at once, as a moved pod would prefer the next one."""
         chosen: dict[str, Pods] = {}
         for node, pods in self._options(state.waiting[0], state, limit - len(state.waiting) + 1):
             chosen.setdefault(node, pods)
@@ -282,7 +282,7 @@ class MoveSearch:
         return price is not None and price <= self._max_price
 
     def _rank(self, pods: Pods) -> tuple[float, ...]:
-        """Return the key that puts the cheapest moves first, then unimportant, young and small pods."""
+        """Return a key that puts cheap moves first, then unimportant, young and small pods."""
         prices = sorted((self._movable.price(pod) or 0 for pod in pods), reverse=True)
         ages = (work_seconds(pod.pod, self._start.cluster) for pod in pods)
         return (
@@ -364,7 +364,7 @@ def takes_node(
 def _roomy_nodes(
     cluster: ClusterView, needs: tuple[frozenset[str], frozenset[tuple[str, int]]]
 ) -> list[str]:
-    """Return two of these nodes that are not cordoned and have these amounts free, or all of fewer."""
+    """Return up to two of these nodes that are not cordoned and have these amounts free."""
     names, amounts = needs
     nodes = (node for name, node in cluster.nodes.items() if name in names)
     roomy = (

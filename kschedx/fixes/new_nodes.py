@@ -89,7 +89,9 @@ def nodes_for_pod(attempt: Attempt, home: Home) -> Iterator[Edits]:
 def _claims_one_device(pod: Pod, cluster: ClusterView) -> bool:
     """Return whether a device claim of the pod asks for a serial number, which no new node has."""
     pod, made = with_claims(pod, cluster.snapshot)
-    keys = (f"{pod.namespace}/{device_claim_name(pod, own)}" for own in pod.spec.resource_claims)
+    keys = (
+        f"{pod.namespace}/{device_claim_name(pod, claim)}" for claim in pod.spec.resource_claims
+    )
     claims = (*made, *filter(None, (cluster.snapshot.get(ResourceClaim, key) for key in keys)))
     return any(_SERIAL_NUMBER.search(repr(claim.spec)) for claim in claims)
 

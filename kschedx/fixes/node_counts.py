@@ -72,7 +72,7 @@ def competitors(
 
 
 def has_room_for_all(cluster: ClusterView, names: tuple[str, ...]) -> bool:
-    """Return whether the free capacity of these nodes adds up to all waiting pods that may use them."""
+    """Return whether these nodes' free capacity adds up to all waiting pods that may use them."""
     nodes = [cluster.nodes[name] for name in names]
     needed = Counter[str]()
     for pod in cluster.waiting.values():

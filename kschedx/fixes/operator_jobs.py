@@ -32,7 +32,9 @@ class RecreateJob(Edit):
         if not (job and top) or top.known.then not in ("", MAY_NEED_DELETION):
             return None
         jobs = COMPARED.get((top.group, top.kind), Additions()).jobs
-        known = (jobs[own.name] for own in pod.spec.containers if own.name in jobs)
+        known = (
+            jobs[container.name] for container in pod.spec.containers if container.name in jobs
+        )
         return cls(job.name, top, next(known, None))
 
     @property
@@ -44,7 +46,11 @@ class RecreateJob(Edit):
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         notes = self.owner.known.job_notes
-        return tuple(notes[own.name] for own in words.pod.spec.containers if own.name in notes)
+        return tuple(
+            notes[container.name]
+            for container in words.pod.spec.containers
+            if container.name in notes
+        )
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         volumes, claims = pod.spec.volumes, cluster.snapshot.all(PersistentVolumeClaim)
@@ -52,7 +58,7 @@ class RecreateJob(Edit):
             claim_name(pod, v) for v in volumes if self.with_claims and v.persistent_volume_claim
         ]
         found = (claims.get(f"{pod.namespace}/{name}") for name in names)
-        is_safe = pod.metadata.uid and all(own and not own.spec.volume_name for own in found)
+        is_safe = pod.metadata.uid and all(claim and not claim.spec.volume_name for claim in found)
         items = *(f"pvc/{name}" for name in names), f"job/{self.job}"
         commands = still_waits(pod), kubectl("delete", *items, "-n", pod.namespace, "--wait=false")
         return Step(self.code, self.message, command=join_commands(commands) if is_safe else "")

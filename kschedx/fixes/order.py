@@ -41,7 +41,10 @@ from kschedx.fixes.edits.resources import LowerPodRequest, LowerRequest
 from kschedx.fixes.fix import Fix
 
 ROLLBACK_PLACE: Final = 2
-"""The latest index of a running rollout's rollback among the fixes. The short answer shows three."""
+"""The latest index of a running rollout's rollback among the fixes.
+
+The short answer shows three.
+"""
 _ROOM: Final = (InsufficientResource, TooManyPods, VolumeLimitReached, TooFewDevices)
 _RULES: Final = (UntoleratedTaint, NodeAffinityMismatch)
 _PINS: Final = (NodeAffinityMismatch, VolumeOutOfReach, NoPodToBeNear)
@@ -112,7 +115,9 @@ class Order(Record):
                 if full := all(_is_used_up(cause, cluster.nodes[name]) for cause in causes):
                     break
         reachable = (
-            name for name, own in by_node.items() if not any(isinstance(c, _PINS) for c in own)
+            name
+            for name, node_causes in by_node.items()
+            if not any(isinstance(c, _PINS) for c in node_causes)
         )
         pinned = len(list(islice(reachable, 2))) == 1 < len(cluster.nodes)
         return cls(allowed, full, cluster, attempt.pod.pod, pinned, frozenset(closed))
@@ -143,7 +148,7 @@ class Order(Record):
         return approach
 
     def _corrects(self, edit: Edit) -> bool:
-        """Return whether the edit changes something in the pod that cannot be meant for this cluster."""
+        """Return whether the edit changes a value that cannot be meant for this cluster."""
         if isinstance(edit, LowerRequest) and edit.takes_nothing_away:
             return True
         steps = (each for each in self.pod.spec.init_containers if each.restart_policy != "Always")

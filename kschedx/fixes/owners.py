@@ -31,7 +31,7 @@ class Operated(Record):
         return f"{self.kind} {self.name}"
 
     def is_called(self, word: str) -> bool:
-        """Return whether kubectl would take `word`, such as "clusters.postgresql.cnpg.io", for its kind."""
+        """Return whether `word`, such as "clusters.postgresql.cnpg.io", names its kind."""
         name, _, group = word.lower().partition(".")
         kind = self.kind.lower().partition(".")[0]
         names = (kind, f"{kind}s", f"{kind}es", f"{kind.removesuffix('y')}ies", *self.known.short)
@@ -39,7 +39,7 @@ class Operated(Record):
 
     @property
     def known(self) -> OwnerKind:
-        """Where this kind of custom resource keeps pod settings such as tolerations; empty if unknown."""
+        """Where this kind of resource keeps pod settings such as tolerations; empty if unknown."""
         return OWNER_KINDS.get((self.group, self.kind)) or OwnerKind()
 
 
@@ -51,7 +51,7 @@ def find_object(target: ObjectIdentity, snapshot: Snapshot) -> Object | None:
 
 
 def operator_of_pod(pod: Pod, snapshot: Snapshot) -> Operated | None:
-    """Return the operator's custom resource that owns the pod, even indirectly; None if none does."""
+    """Return the operator's custom resource that owns the pod, even indirectly, or else None."""
     top = top_controller_of(pod, snapshot)
     if top is None:
         return None
@@ -82,7 +82,9 @@ def pause_of(owner: Operated, namespace: str, snapshot: Snapshot) -> str:
 
 def followers_of(pod: Pod, name: str, snapshot: Snapshot) -> tuple[str, ...]:
     """Return the init containers to which the pod's operator copies a container's resources."""
-    container = next((own for own in pod.spec.containers if own.name == name), None)
+    container = next(
+        (candidate for candidate in pod.spec.containers if candidate.name == name), None
+    )
     copies = () if container is None else copies_of_resources(pod.spec, container)
     top = operator_of_pod(pod, snapshot) if copies else None
     row = REPLACEMENTS.get((top.group, top.kind)) if top else None

@@ -15,7 +15,10 @@ _SAMPLE: Final = 100
 
 
 def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> Attempt:
-    """Schedule a pod without preemption. In a large cluster, only some nodes with room are tried."""
+    """Schedule a pod without preemption.
+
+    In a large cluster, only some nodes with room are tried.
+    """
     if len(cluster.nodes) >= _SAMPLED_FROM_NODES and not scheduler.reads_beyond_node(pod, cluster):
         names = Home(pod.pod, cluster).open_nodes
         nodes = (node for name, node in cluster.nodes.items() if name in names)

@@ -194,7 +194,7 @@ class _PodProblem(FixProblem[Trial]):
         fix = self._replay(trial.edits)
         if fix is None and targeted and self.order.approach(trial.edits) <= Approach.JOIN:
             fixes = map(self._replay, islice(self._completions(trial.edits), _MAX_COMPLETIONS))
-            fix = next((own for own in fixes if own and not own.harm), None)
+            fix = next((candidate for candidate in fixes if candidate and not candidate.harm), None)
         if fix is None and targeted and trial.edits[0].code == CorrectValue.code:
             fix = self._with_nodes(trial.edits) or self._correction_without_node(trial.edits)
         return fix and replace(fix, targeted=targeted)
@@ -220,7 +220,7 @@ class _PodProblem(FixProblem[Trial]):
         return Fix(edits, "not replayed", complete=False, replayed=False, effects=(effect,))
 
     def _completions(self, edits: Edits) -> Iterator[Edits]:
-        """Yield a correction with a second step, such as a toleration, for what then rejects the pod."""
+        """Yield a correction with a second step, such as a toleration, for the next rejection."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         attempt = self.scheduler.attempt(cluster.view(pod), cluster)
         if is_fixable(attempt):
@@ -260,14 +260,14 @@ class _PodProblem(FixProblem[Trial]):
         """Schedule the pod with the edits, and then without each of them that it does not need."""
         fix = self.schedule(edits)
         for edit in reversed(edits) if fix is not None else ():
-            fewer = tuple(own for own in edits if own is not edit)
+            fewer = tuple(other for other in edits if other is not edit)
             shorter = self.schedule(fewer) if fewer else None
             if fix and shorter and not shorter.harm and len(shorter.evicts) <= len(fix.evicts):
                 edits, fix = fewer, shorter
         return fix
 
     def _with_more_uncordons(self, edits: Edits) -> Edits:
-        """Extend an uncordon by those of further nodes, as long as each places more sibling pods."""
+        """Extend an uncordon by those of further nodes, while each places more sibling pods."""
         if not self.siblings or len(edits) > 1 or not isinstance(first := edits[0], Uncordon):
             return edits
         cordoned = (
@@ -285,7 +285,7 @@ class _PodProblem(FixProblem[Trial]):
         return edits
 
     def _is_forced_cut(self, edit: Edit) -> bool:
-        """Return whether the edit more than halves a request that is too large for every usable node.
+        """Return whether the edit more than halves a request that exceeds every usable node.
 
         Such a cut is unavoidable, so it does not count as harmful.
         """
@@ -531,8 +531,8 @@ class _PodProblem(FixProblem[Trial]):
             resources = [each.resources for each in pod.spec.containers]
             return resources, replace(pod.spec, containers=(), init_containers=(), volumes=())
 
-        own = rules(self.pod)
-        return all(rules(each) == own for each in self.siblings)
+        pod_rules = rules(self.pod)
+        return all(rules(each) == pod_rules for each in self.siblings)
 
     def _count_placed(self, edits: Edits) -> int | None:
         """Count the pending pods of the same controller that get a node after the edits.

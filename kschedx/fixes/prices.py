@@ -64,7 +64,7 @@ def restart_of(edits: Sequence[Edit], words: Wording) -> Restart:
 
 
 def eviction_sentences(edits: Sequence[Edit], keys: Sequence[str], words: Wording) -> Iterator[str]:
-    """Yield sentences that name the pods that a fix evicts, and say which would not be recreated."""
+    """Yield sentences on the pods that a fix evicts, and say which would not be recreated."""
     preempts = any(isinstance(edit, RaisePriority) for edit in edits)
     if keys:
         later = ", and later any pod of lower priority" if preempts else ""
@@ -79,7 +79,7 @@ def eviction_sentences(edits: Sequence[Edit], keys: Sequence[str], words: Wordin
 
 
 def group_clause(keys: Sequence[str], snapshot: Snapshot) -> str:
-    """Return what deleting pods does to others, such as "also stops a/b of the same group"; or ""."""
+    """Return how deleting pods affects others, as in "also stops a/b of the same group", or ""."""
     others = stopped_with(keys, snapshot)
     placed = [key for key in others if snapshot.all(Pod)[key].spec.node_name]
     verb = "also stops" if all(others[key] for key in placed) else "may also stop"

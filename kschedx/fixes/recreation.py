@@ -38,7 +38,7 @@ BINDING_ANNOTATIONS: Final = (
 
 def recreatable(target: ObjectIdentity, pod: Pod, snapshot: Snapshot) -> Object | None:
     """Return the pod's CronJob, or the pod itself or its Job if nothing is lost with them."""
-    kind = {own.kind_name: own for own in (Pod, Job, CronJob)}.get(target.kind)
+    kind = {recreated.kind_name: recreated for recreated in (Pod, Job, CronJob)}.get(target.kind)
     item = kind and snapshot.get(kind, f"{target.namespace}/{target.name}")
     if item is None or not (pod.metadata.uid and _loses_nothing(item, snapshot)):
         return None
@@ -52,8 +52,10 @@ def _loses_nothing(item: Object, snapshot: Snapshot) -> bool:
         pods = list(pods_of(snapshot, item))
         if item.has_ended or item.status.succeeded or (item.status.active and not pods):
             return False
-    owners = {own.metadata.uid for own in (item, *pods) if not isinstance(own, CronJob)}
-    ephemeral = {claim_name(pod, own) for pod in pods for own in pod.spec.volumes if own.ephemeral}
+    owners = {member.metadata.uid for member in (item, *pods) if not isinstance(member, CronJob)}
+    ephemeral = {
+        claim_name(pod, volume) for pod in pods for volume in pod.spec.volumes if volume.ephemeral
+    }
     return all(pod.pending for pod in pods) and not any(
         claim.spec.volume_name and claim.name not in ephemeral
         for claim in snapshot.all(PersistentVolumeClaim).values()
@@ -70,7 +72,7 @@ def written_spec(item: Object) -> PodSpec:
 
 
 def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapshot) -> str:
-    """Return the command line that patches a pod, a Job or a CronJob, and replaces what is stuck."""
+    """Return the command that patches a pod, a Job or a CronJob, and replaces what is stuck."""
     if not isinstance(item, CronJob):
         computed = _COMPUTED_IN_POD if isinstance(item, Pod) else _COMPUTED_IN_JOB
         named = item.kind_name.lower(), item.name, "-n", item.namespace
@@ -88,7 +90,7 @@ def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapsho
 def recreate_claim_command(
     claim: str, spec: Mapping[str, Any], unused_by: Pod | None = None
 ) -> str:
-    """Return the command line that recreates a claim ("namespace/name") with these fields of its spec.
+    """Return the command that recreates a claim ("namespace/name") with these fields of its spec.
 
     It may be pasted much later, so it first checks that the claim still has no data: the claim must
     be Pending, or else the pod `unused_by` must still wait for its first node.
@@ -124,7 +126,7 @@ def still_waits(pod: Pod) -> str:
     """Return a command line that fails unless this very pod still waits for its first node."""
     states = f"jsonpath={{.metadata.uid}}={pod.metadata.uid}", "condition=PodScheduled=false"
     check = partial(kubectl, "wait", "pod", pod.name, "-n", pod.namespace, "--timeout=0")
-    return join_commands(check(f"--for={own}") for own in states)
+    return join_commands(check(f"--for={state}") for state in states)
 
 
 def copy_class_command(original: str, name: str, fields: Mapping[str, str] | None = None) -> str:

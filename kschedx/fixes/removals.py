@@ -20,7 +20,7 @@ def shortfall(pod: PodView, node: NodeView) -> dict[str, int]:
 
 
 def fewest_removals(pod: PodView, node: NodeView) -> int:
-    """Return a number of pods below which no removal frees enough; more than it has if none does."""
+    """Return a number of pods below which no removal frees enough; too many if none does."""
     counts = [0]
     for name, lacking in shortfall(pod, node).items():
         count = 0
@@ -42,7 +42,7 @@ class Removals(Record, dict=True):
     removable: Pods
 
     def of_size(self, size: int) -> Iterator[Pods]:
-        """Yield the sets of this many pods that need each of their pods, the smallest pods first."""
+        """Yield the sets of this many pods that need each of their pods, smallest pods first."""
         if self._conflicts is None or size < len(self._conflicts):
             return
         lacks = shortfall(self.rules.pod, self.node.without(self._conflicts))
@@ -80,7 +80,10 @@ class Removals(Record, dict=True):
 def _covering(
     pods: Sequence[PodView], lacks: Mapping[str, int], size: int, by: str
 ) -> Iterator[Pods]:
-    """Yield sets of `size` pods that free what is lacking. The pods are sorted `by` that resource."""
+    """Yield sets of `size` pods that free what is lacking.
+
+    The pods are sorted `by` that resource.
+    """
     if not lacks or not size:
         yield from [()] if not lacks and not size else []
         return

@@ -52,8 +52,12 @@ class ResourceFields(Record):
         """Return a pod spec without the init containers whose resources the operator fills in."""
         pod, stated = self.pod, self.pods.spec.get(INIT_CONTAINERS, ()) if self.pods else ()
         copies = {name for c in pod.spec.containers for name in followers_of(pod, c.name, snapshot)}
-        copies -= {own.get("name") for own in stated if own.get(RESOURCES)}
-        kept = [own for own in spec.get(INIT_CONTAINERS, ()) if own.get("name") not in copies]
+        copies -= {container.get("name") for container in stated if container.get(RESOURCES)}
+        kept = [
+            container
+            for container in spec.get(INIT_CONTAINERS, ())
+            if container.get("name") not in copies
+        ]
         return {**spec, INIT_CONTAINERS: kept} if copies else dict(spec)
 
     def sentences(self, settings: Sequence[str], before: Spec, after: Spec) -> list[str]:
@@ -64,12 +68,12 @@ class ResourceFields(Record):
             changes = list(_changes(setting, before, after))
             names = [self._field(*change) for change in changes]
             if not (names and all(names)):
-                own = f"containers[].{setting}" if setting == RESOURCES else setting
+                setting_path = f"containers[].{setting}" if setting == RESOURCES else setting
                 embedded = known.pod_spec and setting != REPLICAS
-                names = [f"{self.pod_spec}.{own}" if embedded else known.path_of(setting)]
+                names = [f"{self.pod_spec}.{setting_path}" if embedded else known.path_of(setting)]
                 legend = f", {known.legend}" if known.legend else ""
             exact += names
-            amounts = [str(own[-1]) for _, details in changes for own in details]
+            amounts = [str(detail[-1]) for _, details in changes for detail in details]
             notes += self._formulas(amounts, names) if setting == RESOURCES else ()
         if not (exact and all(exact)):
             return [f"kschedx does not know which field of {self.operated} does that."]
@@ -84,10 +88,14 @@ class ResourceFields(Record):
             return str(next(pods.fields(REPLICAS), "")) if known.parts else ""
         fields: dict[str, None] = {}
         for detail in (*details, ()):
-            for own in pods.translate((*path, *detail)):
-                whole = own.path[: -len(detail)] if own.path[-len(detail) :] == detail else own.path
-                name = str(replace(own, path=whole))
-                if own.is_stated:
+            for field in pods.translate((*path, *detail)):
+                whole = (
+                    field.path[: -len(detail)]
+                    if field.path[-len(detail) :] == detail
+                    else field.path
+                )
+                name = str(replace(field, path=whole))
+                if field.is_stated:
                     return name
                 fields[name] = None
         if known.pod_spec:
@@ -96,10 +104,12 @@ class ResourceFields(Record):
 
     def _formulas(self, amounts: Sequence[str], fields: Sequence[str]) -> Iterator[str]:
         """Yield a note for each changed request that is not simply the value of its field."""
-        for own in POD_RULES.get((self.operated.group, self.operated.kind), PodRules()).formulas:
-            changes = any(amount.startswith(own.amount) for amount in amounts)
-            if changes and any(field.endswith(own.fields) for field in fields):
-                yield own.note
+        for formula in POD_RULES.get(
+            (self.operated.group, self.operated.kind), PodRules()
+        ).formulas:
+            changes = any(amount.startswith(formula.amount) for amount in amounts)
+            if changes and any(field.endswith(formula.fields) for field in fields):
+                yield formula.note
 
 
 def _changes(
@@ -123,24 +133,26 @@ def _changes(
 
 
 def _set_of(pod: Pod, resource: CustomResource, whole_name: str) -> PodSet | None:
-    """Return the set that a pod belongs to; None if it belongs to none, or may belong to several."""
+    """Return the set that a pod belongs to; None if there is none, or there may be several."""
     if stages := STAGES.get((resource.group, resource.kind)):
-        sets = [own.pods for own in stages(resource) if isinstance(own, Stage)]
+        sets = [stage.pods for stage in stages(resource) if isinstance(stage, Stage)]
     else:
         sets = [pod_set(place, whole_name, None) for place in places_of(resource)]
 
-    def likeness(own: PodSet) -> tuple[bool, ...]:
-        spec = own.template.spec
+    def likeness(candidate: PodSet) -> tuple[bool, ...]:
+        spec = candidate.template.spec
         return (
-            own.prefix == pod.name.rpartition("-")[0],
-            own.place.name in pod.spec.node_selector.values(),  # an OSD on its node
-            own.replicas > 0,
+            candidate.prefix == pod.name.rpartition("-")[0],
+            candidate.place.name in pod.spec.node_selector.values(),  # an OSD on its node
+            candidate.replicas > 0,
             (spec.node_selector, spec.affinity) == (pod.spec.node_selector, pod.spec.affinity),
         )
 
-    sets = sorted((own for own in sets if own.has(pod.name, pod.labels)), key=likeness)
-    best = [own for own in sets if likeness(own) == likeness(sets[-1])]
-    return best[0] if len({own.place.name for own in best}) == 1 else None
+    sets = sorted(
+        (candidate for candidate in sets if candidate.has(pod.name, pod.labels)), key=likeness
+    )
+    best = [candidate for candidate in sets if likeness(candidate) == likeness(sets[-1])]
+    return best[0] if len({candidate.place.name for candidate in best}) == 1 else None
 
 
 def _outline(operated: Operated, pod: Pod) -> CustomResource | None:

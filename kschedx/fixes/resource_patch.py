@@ -89,13 +89,15 @@ class _Editor:
         self.document = {"spec": copy.deepcopy(resource.spec)}
         self._pod = pod.with_spec(priority=None)  # computed from the class, in no manifest
         mains = self._rules.container, *Place(resource).additions.jobs
-        self._main = next((own.name for own in pod.spec.containers if own.name in mains), "")
+        self._main = next(
+            (container.name for container in pod.spec.containers if container.name in mains), ""
+        )
         if not self._main:
             raise _InexactError  # a helper, such as a connection pooler
         paths = known.read_paths
         if known.parts:
             field = known.placeholder.partition("[")[0]
-            names = [own.get("name") for own in resource.value(field, ())]
+            names = [entry.get("name") for entry in resource.value(field, ())]
             if part not in names:
                 raise _InexactError
             item = f"{field}.{names.index(part)}"
@@ -114,7 +116,7 @@ class _Editor:
         before = as_document(self._pod.spec)
         self._pod = edit.apply_to_pod(self._pod)
         after = as_document(self._pod.spec)
-        if any(with_node_test(after, own) != after for own in self._zones):
+        if any(with_node_test(after, zone) != after for zone in self._zones):
             raise _InexactError  # the operator would add its own requirement
         for setting in dict.fromkeys(changed_settings(before, after)):
             if setting == RESOURCES:
@@ -127,16 +129,16 @@ class _Editor:
 
     def _prefer_anti_affinity(self) -> None:
         """Switch the operator's own term to preferred, if that is the pod's only required one."""
-        own = self._rules.anti_affinity
+        generated = self._rules.anti_affinity
         terms = value_at(as_document(self._pod.spec), f"{ANTI_AFFINITY}.{REQUIRED}") or ()
         if (
-            own is None
+            generated is None
             or len(terms) != 1
-            or self._get(f"spec.{own.type}") != "required"
+            or self._get(f"spec.{generated.type}") != "required"
             or self._get(f"{self._paths[ANTI_AFFINITY]}.{REQUIRED}")
         ):
             raise _InexactError
-        self._set(f"spec.{own.type}", "preferred")
+        self._set(f"spec.{generated.type}", "preferred")
 
     def _get(self, path: str) -> Any:
         return value_at(self.document, path)
@@ -176,9 +178,13 @@ class _Editor:
             raise _InexactError
         self._check_init_containers(before, after, was[main], now[main])
         listed = self._paths.get(CONTAINERS, f"{self._paths.get(POD_SPEC)}.containers")
-        named = (n for n, own in enumerate(self._get(listed) or ()) if own.get("name") == main)
+        named = (
+            n
+            for n, container in enumerate(self._get(listed) or ())
+            if container.get("name") == main
+        )
         paths = [*(f"{listed}.{n}.{RESOURCES}" for n in named), self._paths[RESOURCES]]
-        paths = [own for own in paths if self._get(own)]
+        paths = [candidate for candidate in paths if self._get(candidate)]
         if not paths:  # stating one amount would drop the other defaults
             embeds = POD_SPEC in self._paths and self._rules.resources_in_pod_spec
             self._set(self._main_container() if embeds else self._paths[RESOURCES], now[main])
@@ -186,15 +192,19 @@ class _Editor:
         if paths[1:] and not self._rules.pod_spec_overrides:
             raise _InexactError
         for side in ("requests", "limits"):
-            old, new = ((own[main] or {}).get(side, {}) for own in (was, now))
+            old, new = ((containers[main] or {}).get(side, {}) for containers in (was, now))
             names = [*changed_keys(old, new)]
             if side == "limits" and self._raises_limits:  # it would sink with its request
-                requests = [own[main].get("requests", {}) for own in (was, now)]
+                requests = [containers[main].get("requests", {}) for containers in (was, now)]
                 names += (
                     n for n in changed_keys(*requests) if n in new and new[n] == requests[0].get(n)
                 )
             for name in names:
-                stating = [own for own in paths if name in (self._get(f"{own}.{side}") or ())]
+                stating = [
+                    candidate
+                    for candidate in paths
+                    if name in (self._get(f"{candidate}.{side}") or ())
+                ]
                 # A removal must not uncover the value that was overridden.
                 for path in stating if name not in new else (stating or paths)[:1]:
                     amounts = (self._get(f"{path}.{side}") or {}) | {name: new.get(name)}
@@ -203,9 +213,9 @@ class _Editor:
     def _check_init_containers(self, before: Any, after: Any, was: Any, now: Any) -> None:
         """Require that exactly those change which copy the main container's resources, `was`."""
         stated = self._get(f"{self._paths.get(POD_SPEC)}.{INIT_CONTAINERS}") or ()
-        sized = {own.get("name") for own in stated if own.get(RESOURCES)}
+        sized = {container.get("name") for container in stated if container.get(RESOURCES)}
         for old, new in zip(
-            *(own.get(INIT_CONTAINERS, ()) for own in (before, after)), strict=True
+            *(spec.get(INIT_CONTAINERS, ()) for spec in (before, after)), strict=True
         ):
             follows = self._copies and old.get(RESOURCES) == was and old["name"] not in sized
             if new.get(RESOURCES) != (now if follows else old.get(RESOURCES)):
@@ -215,7 +225,7 @@ class _Editor:
         """Return the path of the main container's resources in the embedded pod spec."""
         listed, main = f"{self._pod_spec()}.containers", self._rules.container
         containers = self._get(listed) or []
-        names = [own.get("name") for own in containers]
+        names = [container.get("name") for container in containers]
         if main not in names:
             self._set(listed, [*containers, {"name": main}])
         return f"{listed}.{[*names, main].index(main)}.{RESOURCES}"
@@ -251,7 +261,14 @@ def _tests(document: Any, steps: Sequence[str]) -> Iterator[Operation]:
     for depth, parent in _parents(document, steps):
         item = value_at(parent, steps[depth]) if isinstance(parent, list) else None
         path = "/".join(("", *steps[: depth + 1]))
-        key = next((own for own in ("name", "key", "topologyKey") if value_at(item, own)), "")
+        key = next(
+            (
+                candidate
+                for candidate in ("name", "key", "topologyKey")
+                if value_at(item, candidate)
+            ),
+            "",
+        )
         if key:
             yield {"op": "test", "path": f"{path}/{key}", "value": value_at(item, key)}
 

@@ -38,13 +38,13 @@ def stated_rules(pod: Pod, snapshot: Snapshot) -> StatedRules | None:
     if labels and not any(f"{key}={value}" in labels for key, value in pod.labels.items()):
         return None
     rules = POD_RULES.get((source.group, source.kind), PodRules())
-    own = item = _resource(source, pod, snapshot)
-    if own is not None and rules.own_template and own.value(rules.own_template) is None:
+    resource = item = _resource(source, pod, snapshot)
+    if resource is not None and rules.own_template and resource.value(rules.own_template) is None:
         whole = whole_resource(source, pod)
         source, item = whole, _resource(whole, pod, snapshot) if whole != source else None
-    if own is None or item is None:
+    if resource is None or item is None:
         return None
-    changed = any(each.metadata.generation != 1 for each in (own, item))
+    changed = any(each.metadata.generation != 1 for each in (resource, item))
     paths = _paths(item, part_of(source, pod))
     top = _resource(whole_resource(source, pod), pod, snapshot)
     for place in _places(top, part_of(source, pod) if top is item else "") if top else ():
@@ -64,8 +64,12 @@ def with_resource(
     top = operator_of_pod(pod, snapshot) if rules else None
     if top is None:
         return differences
-    own = OWN_SELECTORS.get((top.group, top.kind), {})
-    generated = {r: own[r.key] for r in rules if r.kind is RuleKind.NODE_SELECTOR and r.key in own}
+    selectors = OWN_SELECTORS.get((top.group, top.kind), {})
+    generated = {
+        r: selectors[r.key]
+        for r in rules
+        if r.kind is RuleKind.NODE_SELECTOR and r.key in selectors
+    }
     stated = stated_rules(pod, snapshot)
     missing = [r for r in rules if r in generated or (stated and r not in stated.paths)]
     if not missing:
@@ -86,7 +90,7 @@ def _resource(name: Operated, pod: Pod, snapshot: Snapshot) -> CustomResource | 
 
 
 def _places(resource: CustomResource, part: str) -> list[Place]:
-    return [own for own in places_of(resource) if part in ("", own.name)]
+    return [place for place in places_of(resource) if part in ("", place.name)]
 
 
 def _paths(resource: CustomResource, part: str) -> dict[PlacementRule, str]:
@@ -96,7 +100,7 @@ def _paths(resource: CustomResource, part: str) -> dict[PlacementRule, str]:
         pods = pod_set(place, resource.name, None)
         for setting in (SELECTOR, NODE_AFFINITY):
             for field in (*pods.fields(POD_SPEC, steps_of(setting)), *pods.fields(setting)):
-                if all(field != own for own, _ in zone_requirement(place, place.rules)):
+                if all(field != required for required, _ in zone_requirement(place, place.rules)):
                     pod = convert(with_value({}, f"spec.{setting}", field.value), Pod)
                     paths |= dict.fromkeys(node_rules(pod), str(field))
     return paths

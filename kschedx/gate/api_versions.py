@@ -27,20 +27,23 @@ def removed_versions(delivery: Delivery, *, version_assumed: bool) -> Iterator[R
     server, manifests = delivery.applier.server, delivery.manifests
     if server.instead_of:  # nothing was recorded of that release
         return
-    for own in manifests.built_in.values():
-        is_stable = "alpha" not in own.api_version and "beta" not in own.api_version
-        if is_stable or not manifests.hook_rules.runs(own.item):
+    for manifest in manifests.built_in.values():
+        is_stable = "alpha" not in manifest.api_version and "beta" not in manifest.api_version
+        if is_stable or not manifests.hook_rules.runs(manifest.item):
             continue
-        wanted, served = (own.api_version, own.kind), served_kinds(server.minor)
+        wanted, served = (manifest.api_version, manifest.kind), served_kinds(server.minor)
         minors = [n for n in range(OLDEST, NEWEST + 1) if wanted in served_kinds(n)]
-        if max(minors, default=0) < server.minor and _is_built_in(own, server.minor):
+        if max(minors, default=0) < server.minor and _is_built_in(manifest, server.minor):
             since = minors[-1] + 1 if minors else OLDEST
-            why = f"Kubernetes 1.{since} or newer does not serve {own.kind} in {own.api_version}"
-            newer = [version for version, kind in served if kind == own.kind]
+            why = (
+                f"Kubernetes 1.{since} or newer does not serve {manifest.kind} "
+                f"in {manifest.api_version}"
+            )
+            newer = [version for version, kind in served if kind == manifest.kind]
             stable = [version for version in newer if version.rpartition("v")[2].isdecimal()]
             successor = max(stable or newer, default="")
             is_certain = not (version_assumed and minors)
-            yield RemovedVersion(name_of(own, delivery), why, successor, is_certain)
+            yield RemovedVersion(name_of(manifest, delivery), why, successor, is_certain)
 
 
 def _is_built_in(manifest: BuiltInManifest, minor: int) -> bool:

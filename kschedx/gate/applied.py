@@ -116,7 +116,7 @@ class Applied(Record, dict=True):
             admission = Admission(self.with_non_workloads, self.control_plane.server)
             for pod in item.pods:
                 why = refusals(next_pod_of(item, admission, pod.template), admission, item)
-                if any(own.message == message for own in why):
+                if any(refusal.message == message for refusal in why):
                     yield pod.name
 
     @cached_property
@@ -135,8 +135,8 @@ class Applied(Record, dict=True):
         return self._simulated(CHANGED)
 
     def _simulated(self, *changes: str) -> Iterator[CheckTarget]:
-        """Yield the targets with these changes, unless their pods are refused or cannot be simulated."""
-        for target in (own for own in self.targets if own.change in changes):
+        """Yield the targets with these changes, unless their pods are refused or not simulated."""
+        for target in (checked for checked in self.targets if checked.change in changes):
             if target.shown not in self.refused and not target.why_not_simulated:
                 yield target
 
@@ -205,7 +205,7 @@ def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool =
     refused, doubts = {}, {}
     for target in delivery.targets:
         found = list(_refusals_of(target, admission, control_plane))
-        if certain := {own.message: own for own in found if own.is_certain}:
+        if certain := {refusal.message: refusal for refusal in found if refusal.is_certain}:
             refused[target.shown] = tuple(certain.values())
         elif found:
             doubts[target.shown] = found[0]
@@ -216,7 +216,10 @@ def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool =
 def _refusals_of(
     target: CheckTarget, admission: Admission, plane: ControlPlane
 ) -> Iterator[CreationRefusal]:
-    """Yield the refusals of a target's pods. An unchanged one has some only if it lacks pods now."""
+    """Yield the refusals of a target's pods.
+
+    An unchanged one has some only if it lacks pods now.
+    """
     item, cluster = target.item, admission.snapshot
     reporter = recorded_for(target, cluster)
     if target.change != SAME:
@@ -224,7 +227,7 @@ def _refusals_of(
         return
     if target.workload is not None and not target.why_not_simulated:
         causes = state_of(cluster, target.workload, admission.server).not_created
-        yield from (own for own in causes if isinstance(own, CreationRefusal))
+        yield from (cause for cause in causes if isinstance(cause, CreationRefusal))
     yield from filter(None, [plane.refusals.reported(reporter, item, cluster)])
 
 
@@ -278,16 +281,16 @@ def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:
             )
     accounts = delivery.manifests.service_accounts
     return snapshot.with_objects(
-        cluster.get(ServiceAccount, key_of(own)) or own for own in accounts
+        cluster.get(ServiceAccount, key_of(account)) or account for account in accounts
     )
 
 
 def _apply_over(before: Object | None, item: Object, last: Object | None) -> Object:
     """Return the object that the cluster stores after `item` is applied.
 
-    `before` is the existing object, and `last` its base manifest. An existing disruption budget or quota gets the new
-    spec, and a namespace the new labels. Any other existing object is kept unchanged if it has a
-    `status` field, and is replaced if it has none.
+    `before` is the existing object, and `last` its base manifest. An existing disruption budget or
+    quota gets the new spec, and a namespace the new labels. Any other existing object is kept
+    unchanged if it has a `status` field, and is replaced if it has none.
     """
     if before is None:
         if isinstance(item, PersistentVolume) and not item.status.phase:
@@ -297,7 +300,7 @@ def _apply_over(before: Object | None, item: Object, last: Object | None) -> Obj
         return replace(before, spec=item.spec)
     if isinstance(item, Namespace):
         dropped = () if last is None else last.metadata.labels
-        kept = {key: own for key, own in before.metadata.labels.items() if key not in dropped}
+        kept = {key: value for key, value in before.metadata.labels.items() if key not in dropped}
         labels = {**kept, **item.metadata.labels}
         return replace(before, metadata=replace(before.metadata, labels=labels))
     return before if hasattr(item, "status") else item

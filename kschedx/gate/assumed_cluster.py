@@ -70,14 +70,14 @@ def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -
     after = replace(applied.after, unread=cluster.unread)
     if not any(b"# Source: " in text for text in base.texts.values()):  # as helm template writes
         return after
-    stored = (after.get(type(own.item), key_of(own.item)) for own in delivery.targets)
+    stored = (after.get(type(target.item), key_of(target.item)) for target in delivery.targets)
     return after.with_objects(with_annotation(item, RELEASE_NAME, "") for item in stored if item)
 
 
 def assumption(cluster: Snapshot) -> str:
     """Return the note that says what the cluster is assumed to be."""
     nodes, zones = cluster.assumed_nodes, min(cluster.assumed_nodes, len(_USUAL[ZONE]))
-    each = " for each node selector" * (len(cluster.all(Node)) > nodes)
+    each = " for each node selector" if len(cluster.all(Node)) > nodes else ""
     return (
         f"assumed {format_count(nodes, 'node')} (--nodes) in {format_count(zones, 'zone')}{each}, "
         "with room and with all that the manifests ask for"
@@ -86,18 +86,21 @@ def assumption(cluster: Snapshot) -> str:
 
 def without_cluster_fixes(finding: Finding) -> Finding:
     """Return the finding without the fixes that would change the assumed cluster."""
-    own = tuple(fix for fix in finding.fixes if not fix.ask)
-    if own == finding.fixes:
+    direct = tuple(fix for fix in finding.fixes if not fix.ask)
+    if direct == finding.fixes:
         return finding
-    return replace(finding, fixes=own, remedy="If your cluster has more nodes, set --nodes.")
+    return replace(finding, fixes=direct, remedy="If your cluster has more nodes, set --nodes.")
 
 
 def _pods_of(manifests: Manifests, cluster: Snapshot) -> Iterator[Pod]:
     """Yield one pod of each template."""
     delivery = plan_delivery(ManifestChange(manifests), cluster, Release())
-    stages = (stage.change.target for own in delivery.resources for stage in own.stages)
+    stages = (stage.change.target for change in delivery.resources for stage in change.stages)
     targets = (*delivery.targets, *filter(None, stages))
-    for item in (*(own.item for own in targets), *(own.item for own in delivery.manifests.hooks)):
+    for item in (
+        *(target.item for target in targets),
+        *(hook.item for hook in delivery.manifests.hooks),
+    ):
         for template in templates_of(item):
             metadata = replace(template.metadata, namespace=item.namespace)
             yield Pod(metadata=metadata, spec=template.spec)
@@ -121,11 +124,11 @@ def _named_by(pod: Pod) -> Iterator[Object]:
 def _nodes(pods: Sequence[Pod], count: int) -> list[Node]:
     """Return `count` nodes for each set of labels that the pods select."""
     pools: list[_Choices] = []
-    for choices in (own for pod in pods for own in _selected(pod.spec)):
+    for choices in (selected for pod in pods for selected in _selected(pod.spec)):
         if choices not in pools:
             pools.append(choices)
-    resources = (own.resources for pod in pods for own in containers_of(pod.spec))
-    names = [name for own in resources for name in (*own.requests, *own.limits)]
+    resources = (container.resources for pod in pods for container in containers_of(pod.spec))
+    names = [name for stated in resources for name in (*stated.requests, *stated.limits)]
     room: dict[str, Quantity] = {**dict.fromkeys(names, "1Pi"), **_ROOM}
     domains = {key for pod in pods for key in _topology_keys(pod.spec)} - {*_USUAL}
     nodes: dict[str, Node] = {}
@@ -148,8 +151,14 @@ def _selected(spec: PodSpec) -> Iterator[_Choices]:
     fixed = spec.node_selector | ({HOSTNAME: spec.node_name} if spec.node_name else {})
     for term in terms or (NodeSelectorTerm(),):
         wanted: list[_Rule] = [(key, IN, (value,)) for key, value in fixed.items()]
-        wanted += [(own.key, own.operator, own.values) for own in term.match_expressions]
-        wanted += [(HOSTNAME, own.operator, own.values) for own in term.match_fields]
+        wanted += [
+            (requirement.key, requirement.operator, requirement.values)
+            for requirement in term.match_expressions
+        ]
+        wanted += [
+            (HOSTNAME, requirement.operator, requirement.values)
+            for requirement in term.match_fields
+        ]
         yield _choices(wanted, _USUAL)
 
 
@@ -158,7 +167,7 @@ def _choices(wanted: Sequence[_Rule], usual: _Choices) -> _Choices:
     choices = dict(usual)
     with suppress(SelectorError):  # such a selector matches nothing, in any cluster
         for key in dict.fromkeys(key for key, _, _ in wanted):
-            rules = [Requirement(*own) for own in wanted if own[0] == key]
+            rules = [Requirement(*parts) for parts in wanted if parts[0] == key]
             named = sorted({value for rule in rules for value in rule.values})
             near = [
                 str(rule.bound + step)
@@ -181,7 +190,7 @@ def _topology_keys(spec: PodSpec) -> Iterator[str]:
     affinity = spec.affinity or Affinity()
     for side in filter(None, (affinity.pod_affinity, affinity.pod_anti_affinity)):
         yield from (term.topology_key for term in side.required)
-    yield from (own.topology_key for own in spec.topology_spread_constraints)
+    yield from (constraint.topology_key for constraint in spec.topology_spread_constraints)
 
 
 def _neighbours(pods: Sequence[Pod], nodes: Iterable[Node]) -> Iterator[Object]:
@@ -191,7 +200,10 @@ def _neighbours(pods: Sequence[Pod], nodes: Iterable[Node]) -> Iterator[Object]:
         terms = affinity.required if affinity else ()
         selectors = [term.label_selector or LabelSelector() for term in terms]
         with suppress(SelectorError):
-            if any(all(parse(own).matches(other.labels) for own in selectors) for other in pods):
+            if any(
+                all(parse(selector).matches(other.labels) for selector in selectors)
+                for other in pods
+            ):
                 continue
         namespace = (*terms[0].namespaces, pod.namespace)[0]
         if terms[0].namespace_selector is not None:
@@ -209,6 +221,8 @@ def _neighbours(pods: Sequence[Pod], nodes: Iterable[Node]) -> Iterator[Object]:
 
 
 def _labels_for(selectors: Sequence[LabelSelector]) -> StringMap:
-    wanted = [(k, IN, (v,)) for own in selectors for k, v in own.match_labels.items()]
-    more = [(e.key, e.operator, e.values) for own in selectors for e in own.match_expressions]
+    wanted = [(k, IN, (v,)) for selector in selectors for k, v in selector.match_labels.items()]
+    more = [
+        (e.key, e.operator, e.values) for selector in selectors for e in selector.match_expressions
+    ]
     return {key: values[0] for key, values in _choices([*wanted, *more], {}).items()}

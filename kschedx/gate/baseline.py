@@ -58,14 +58,16 @@ def with_current_names(
     """
     prefixes = {ObjectName.of(item): item.metadata.generate_name for item in items}
     keys = {entry.key for entry in accepted}
-    others = [own for own in findings if prefixes.get(own.object) and own.key not in keys]
-    current = {own.key for own in findings}
+    others = [
+        finding for finding in findings if prefixes.get(finding.object) and finding.key not in keys
+    ]
+    current = {finding.key for finding in findings}
     for entry in accepted:
-        for own in () if entry.key in current else others:
-            renamed = replace(entry, object=replace(entry.object, name=own.object.name))
-            pattern = re.escape(prefixes[own.object]) + "[0-9]*"
-            if renamed.key == own.key and re.fullmatch(pattern, entry.object.name):
-                others.remove(own)
+        for candidate in () if entry.key in current else others:
+            renamed = replace(entry, object=replace(entry.object, name=candidate.object.name))
+            pattern = re.escape(prefixes[candidate.object]) + "[0-9]*"
+            if renamed.key == candidate.key and re.fullmatch(pattern, entry.object.name):
+                others.remove(candidate)
                 yield renamed
                 break
         else:

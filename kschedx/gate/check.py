@@ -168,8 +168,8 @@ def _hiding_findings(
 ) -> list[Finding]:
     """Return the findings of the base manifests that can count as already known.
 
-    A known finding hides the same finding in the new manifests. Three kinds of findings are left out.
-    The first are errors that recur with every change: those of hooks, and of workloads that
+    A known finding hides the same finding in the new manifests. Three kinds of findings are left
+    out. The first are errors that recur with every change: those of hooks, and of workloads that
     overwrite another field manager's fields. The second are "not-checked" findings about an object
     whose manifest has changed. The third are the workloads that are already failing.
     """
@@ -207,7 +207,7 @@ def _on_top_of_base(
     if not created:
         return []
     # The simulation leaves out a workload whose pods are refused.
-    left_out = (own for name, own in created.items() if name in with_base.refused)
+    left_out = (target for name, target in created.items() if name in with_base.refused)
     cluster = with_base.after.with_objects(workloads_of(left_out))
     delivery = plan_delivery(change, cluster, with_base.control_plane.server, assume_removal=True)
     if not any(

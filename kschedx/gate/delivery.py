@@ -115,12 +115,12 @@ class Delivery(Record, dict=True):
     def cluster(self) -> Snapshot:
         """The cluster right after the change's deletions, while their pods are terminating."""
         recreated = (target.replaces for target in self.targets if target.replaces is not None)
-        removed = (item for own in self.resources for item in own.deleted)
+        removed = (item for change in self.resources for item in change.deleted)
         return delete_objects(self.before, (*self.pruned, *recreated, *removed))
 
     @property
     def unknown_fields(self) -> Iterator[tuple[ObjectName, str]]:
-        """The resources that have or lose fields which kschedx does not know, each with the reason."""
+        """The resources that have or lose fields unknown to kschedx, each with the reason."""
         base = self.applier.base or Snapshot()
         for item in self.manifests.items:
             last = base.get(type(item), key_of(item))
@@ -239,7 +239,9 @@ def plan_delivery(
         from kschedx.gate.operated import resource_changes
 
         resources = resource_changes(manifests, applier)
-    all_targets = targets(manifests, applier, filter(None, (own.target for own in resources)))
+    all_targets = targets(
+        manifests, applier, filter(None, (resource.target for resource in resources))
+    )
     delivery = Delivery(
         cluster, manifests, applier, all_targets, (), release, resources, change.base
     )
@@ -252,7 +254,7 @@ def _has_left_server_side(stored: Sequence[Object], owners: Sequence[FieldOwners
     Only the objects that have changed since then show it, whereas a server-side apply marks all.
     """
     is_one_release = len({release_of(item, item) for item in stored} - {""}) == 1
-    modes = {own.server_side for own in owners if own.deploy_tool.keeps_releases}
+    modes = {owner.server_side for owner in owners if owner.deploy_tool.keeps_releases}
     return is_one_release and modes >= {True, False}
 
 
@@ -337,9 +339,9 @@ def find_unknown_removals(keeping: Delivery, change: ManifestChange) -> UnknownR
         )
     if pruned:
         reasons.append(
-            f"It is not known whether {keeping.release.deploy_tool.name} deletes {join_names(pruned)}, "
-            f"which the manifests no longer have. Use {'' if change.base else '--base, '}--prune or "
-            f"--no-prune."
+            f"It is not known whether {keeping.release.deploy_tool.name} deletes "
+            f"{join_names(pruned)}, which the manifests no longer have. "
+            f"Use {'' if change.base else '--base, '}--prune or --no-prune."
         )
     return UnknownRemovals(removing, reasons) if reasons else None
 

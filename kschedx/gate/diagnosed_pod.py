@@ -61,7 +61,7 @@ class DiagnosedPod(Record, dict=True):
 
     @property
     def shared_reason(self) -> str:
-        """Why the pod has no node, worded so that all pods with the same cause get the same text."""
+        """Why the pod has no node, worded so that pods with the same cause get the same text."""
         return self.diagnosis.shared_reason(self.evidence)
 
     @property
@@ -149,9 +149,9 @@ class DiagnosedPod(Record, dict=True):
             (*map(Fix.of_manual_step, manual), *found),
             key=lambda fix: (fix.placed_count != fix.waiting_count, sort_key(fix)),
         )
-        shown, own = tuple(items[:_MAX_FIXES]), own_fix(items)
-        if own is not None and own not in shown:
-            shown = (*shown[:-1], own)
+        shown, first = tuple(items[:_MAX_FIXES]), own_fix(items)
+        if first is not None and first not in shown:
+            shown = (*shown[:-1], first)
         best = Fixes(tuple(_for_more(self._without_own_pod(fix), unsimulated) for fix in shown))
         return tuple(
             map(for_manifests, advise(best, evidence.pod, evidence.cluster, new=True).items)

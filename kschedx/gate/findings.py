@@ -65,7 +65,7 @@ class Suspect(Record):
     """The object that has the field; None if that is the object that the finding is about."""
 
     def paths_in(self, kind: str) -> tuple[FieldPath, ...]:
-        """Return the path from the top of an object of this kind, once for each of its templates."""
+        """Return the path from the top of an object of this kind, once for each template."""
         if self.in_pod and len(templates := workload_kind(kind).template_paths) > 1:
             return tuple(("spec", *template, "spec", *self.path) for template in templates)
         start = POD_SPEC_PATHS.get(kind, "/spec/tasks/template/spec") if self.in_pod else ""

@@ -67,16 +67,18 @@ def refused_by_table(delivery: Delivery) -> Iterator[tuple[ObjectName, InvalidFi
             refused = list(_refusals(manifest, last, (stored, written), delivery))
         except RecursionError as error:
             raise KschedxError("nested-too-deep", f"{manifest.source}: nested too deep") from error
-        for own in {own.top_field: own for own in reversed(refused)}.values():
+        for invalid in {field.top_field: field for field in reversed(refused)}.values():
             name = name_of(manifest, delivery)
-            yield name, _with_advice(own, name)
+            yield name, _with_advice(invalid, name)
 
 
 def name_of(manifest: BuiltInManifest, delivery: Delivery) -> ObjectName:
     """Return the name of a manifest, without a namespace if its kind has none."""
     served = served_kinds(delivery.applier.server.minor).items()
-    is_namespaced = all(own for (_, kind), own in served if kind == manifest.kind)
-    return ObjectName(manifest.kind, manifest.item.namespace * is_namespaced, manifest.item.name)
+    is_namespaced = all(is_served for (_, kind), is_served in served if kind == manifest.kind)
+    return ObjectName(
+        manifest.kind, manifest.item.namespace if is_namespaced else "", manifest.item.name
+    )
 
 
 def _refusals(
@@ -85,14 +87,17 @@ def _refusals(
     typed: tuple[Object | None, Object | None],
     delivery: Delivery,
 ) -> Iterator[InvalidField]:
-    """Yield the refused changes. `typed` has the stored and the written object, if they are read."""
+    """Yield the refused changes.
+
+    `typed` has the stored and the written object, if they are read.
+    """
     if typed[0] is None and last is not None and last.fields == manifest.fields:
         return
     kind = kind_with_group(manifest.api_version, manifest.kind)
     rules = update_rules(kind, delivery.applier.server.minor)
     if not rules.refused and manifest.kind != _DEFINITION:
         return
-    stored, written = (as_document(apply_allow_list(own)) if own else {} for own in typed)
+    stored, written = (as_document(apply_allow_list(item)) if item else {} for item in typed)
     # A snapshot has only some fields, and does not show which of them were applied.
     for change in _changes(rules, stored, written) if stored and written else ():
         is_stated = _at(manifest.fields, change) not in (None, "")
@@ -110,7 +115,7 @@ def _refusals(
 
 
 def _changes(rules: UpdateRules, old: Value, new: Value) -> Iterator[FieldChange]:
-    stored = ({"spec": {}} | rules.as_stored(rules.with_rules(own)) for own in (old, new))
+    stored = ({"spec": {}} | rules.as_stored(rules.with_rules(version)) for version in (old, new))
     return rules.refused_changes(*stored)
 
 
@@ -134,14 +139,14 @@ def _is_judged_by_type(change: FieldChange, manifest: BuiltInManifest, delivery:
         return False
     key = known.key(manifest.item.name, manifest.item.namespace)
     files = filter(None, (delivery.applier.base, delivery.applier.manifests))
-    items = filter(None, (own.get(known.type, key) for own in files))
+    items = filter(None, (file.get(known.type, key) for file in files))
     return any(_at(as_document(item), change) is not None for item in items)
 
 
 def _dropped_versions(old: Value, new: Value) -> Iterator[InvalidField]:
-    """Yield a refusal if a CustomResourceDefinition loses the version in which it stores objects."""
-    was, now = (value_at(own, "spec.versions") for own in (old, new))
-    names = [value_at(own, "name") for own in now] if isinstance(now, list) else []
+    """Yield a refusal if a CustomResourceDefinition loses the version of its stored objects."""
+    was, now = (value_at(definition, "spec.versions") for definition in (old, new))
+    names = [value_at(served, "name") for served in now] if isinstance(now, list) else []
     for version in was if names and isinstance(was, list) else ():
         if value_at(version, "storage") is True and (name := version.get("name")) not in names:
             remedy = "Keep it until its objects are migrated and status.storedVersions lacks it."

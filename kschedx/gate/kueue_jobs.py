@@ -59,7 +59,7 @@ class KueueJob(Record):
     @property
     def has_pods(self) -> bool:
         """Whether its pods are known. Those of most custom resources are not."""
-        return any(own.count for own in self.evidence.workload.spec.pod_sets)
+        return any(pod_set.count for pod_set in self.evidence.workload.spec.pod_sets)
 
     def fit_in_any_flavor(self) -> NodeFit | None:
         """Place a suspended Job's pods on empty nodes, as if its flavor tolerated every taint."""
@@ -130,8 +130,8 @@ class KueueJobs(Record, dict=True):
         """Yield a finding for each workload whose admission or nodes could not be decided."""
         for job in (job for job in self.jobs if job.has_pods and not job.diagnosis.lasting):
             evidence, headline = job.evidence, f"the admission of {job.name} is not checked"
-            gaps = [own for own in evidence.verdict.not_checked if own.decisive]
-            if gaps and all(own.gap in _TIMING or own.subject == "Workload" for own in gaps):
+            gaps = [part for part in evidence.verdict.not_checked if part.decisive]
+            if gaps and all(part.gap in _TIMING or part.subject == "Workload" for part in gaps):
                 continue
             if isinstance(job.diagnosis, AdmissionNotChecked):
                 yield job.finding(code, headline, job.diagnosis.cause)
@@ -155,17 +155,17 @@ def replay_kueue_jobs(applied: Applied) -> KueueJobs:
     submitted = [*_submitted(applied, snapshot), *_submitted_resources(applied)]
     planned = [planned_workload(s.name.kind, s.metadata, s.pod_sets, snapshot) for s in submitted]
     kueue = KueueView(snapshot.with_objects(planned))
-    targets = (own.target for own in submitted if own.target and own.target.change == NEW)
+    targets = (job.target for job in submitted if job.target and job.target.change == NEW)
     simulated = [live.key for target in targets for live in applied.pods(target)]
     plane = applied.control_plane
     cluster, scaling = applied.world.cluster.without_pods(simulated), plane.autoscaling
     scale_up = (lambda c, pod: scaling.of(c).answer(pod, with_fixes=False)) if scaling else None
     nodes = NodeCheck(cluster, plane.scheduler_for, plane.server, scale_up)
     jobs = []
-    for own, workload in zip(submitted, planned, strict=True):
-        item = own.target.item if own.target else None
-        owner = Owner(own.name.kind, own.name.namespace, own.name.name)
-        unmade = AdmissionEvidence(Queued(owner, None, Object(metadata=own.metadata)), kueue)
+    for submission, workload in zip(submitted, planned, strict=True):
+        item = submission.target.item if submission.target else None
+        owner = Owner(submission.name.kind, submission.name.namespace, submission.name.name)
+        unmade = AdmissionEvidence(Queued(owner, None, Object(metadata=submission.metadata)), kueue)
         suspended = is_suspended(item)
         if not is_managed(unmade) and not suspended:
             continue
@@ -173,8 +173,10 @@ def replay_kueue_jobs(applied: Applied) -> KueueJobs:
         if (missing := NoWorkload.of(unmade)).remedy:
             evidence = unmade
         diagnosis = missing if missing.remedy else diagnose_admission(evidence)
-        is_new = own.target is None or own.target.change == NEW
-        jobs.append(KueueJob(own.name, own.place, evidence, diagnosis, is_new, suspended))
+        is_new = submission.target is None or submission.target.change == NEW
+        jobs.append(
+            KueueJob(submission.name, submission.place, evidence, diagnosis, is_new, suspended)
+        )
     return KueueJobs(jobs, applied.with_fixes)
 
 
@@ -232,7 +234,7 @@ def _submitted_resources(applied: Applied) -> Iterator[_Submitted]:
         sets = pod_sets_of([resumed], whole_of(item)) if is_known else ()
         pod_sets = [PodSet(s.place.name, s.replicas, template=s.template) for s in sets]
         yield _Submitted(change.shown, manifests.source(item), item.metadata, pod_sets or _NO_PODS)
-    for custom in (own for own in manifests.custom if QUEUE_LABEL in own.labels):
+    for custom in (resource for resource in manifests.custom if QUEUE_LABEL in resource.labels):
         try:
             labels = convert({"labels": custom.labels}, ObjectMeta).labels
         except WrongTypeError:

@@ -187,10 +187,10 @@ class NewPods(Record, dict=True):
             cause=(first.shared_reason, *lines),
         )
 
-    def _takes_room(self, shortage: Shortage, own: CheckTarget) -> bool:
-        """Return whether new pods of other workloads are part of the reason why the nodes are full."""
+    def _takes_room(self, shortage: Shortage, checked: CheckTarget) -> bool:
+        """Return whether new pods of other workloads help to fill the nodes."""
         applied = self.applied
-        others = (target for target in applied.new_or_scaled if target.owner != own.owner)
+        others = (target for target in applied.new_or_scaled if target.owner != checked.owner)
         pods = (live for target in others for live in applied.pods(target))
         return not shortage.too_small and any(
             live.node in shortage.nodes and applied.before.get(Pod, live.key) is None

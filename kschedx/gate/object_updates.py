@@ -51,7 +51,10 @@ class _Update(Record):
     old: Any
     new: Any
     is_stored: bool
-    """Whether `old` is what the cluster has. Otherwise it lacks the values that the cluster sets."""
+    """Whether `old` is what the cluster has.
+
+    Otherwise it lacks the values that the cluster sets.
+    """
 
     def changes(self, remedy: str, *names: str) -> Iterator[InvalidField]:
         """Yield a refusal for each of these fields of the spec that changes."""
@@ -117,7 +120,7 @@ def _without_unknown_source(claim: PersistentVolumeClaim) -> PersistentVolumeCla
 def _has_foreign_source(claim: PersistentVolumeClaim, delivery: Delivery) -> bool:
     """Return whether the source names a namespace. Without an alpha gate, the server drops it."""
     files = filter(None, (delivery.applier.base, delivery.applier.manifests))
-    return any(value_at(own.original(claim), "spec.dataSourceRef.namespace") for own in files)
+    return any(value_at(file.original(claim), "spec.dataSourceRef.namespace") for file in files)
 
 
 def _emptied(claim: PersistentVolumeClaim, delivery: Delivery) -> Iterator[InvalidField]:
@@ -133,7 +136,7 @@ def _emptied(claim: PersistentVolumeClaim, delivery: Delivery) -> Iterator[Inval
 def _maybe_dropped(
     stored: PersistentVolumeClaim, manifest: PersistentVolumeClaim, delivery: Delivery
 ) -> Iterator[InvalidField]:
-    """Yield a doubt for a field that the manifest lacks, if an older snapshot hides who has set it."""
+    """Yield a doubt for a field that the manifest lacks, if an old snapshot hides who set it."""
     if not delivery.before.may_lack_fields or delivery.applier.owners(stored).own is not None:
         return
     was, now = as_document(stored.spec), as_document(manifest.spec)
@@ -167,8 +170,8 @@ def _claim(update: _Update, delivery: Delivery) -> Iterator[InvalidField]:
 def _fixed_in_claim(update: _Update, minor: int) -> Iterator[InvalidField]:
     """Yield what the recorded table refuses of a claim, apart from its size."""
     rules = update_rules(PersistentVolumeClaim.kind_name, minor)
-    old, new = (rules.as_stored(as_document(own)) for own in (update.old, update.new))
-    paths = (own.path for own in rules.refused_changes(old, new))
+    old, new = (rules.as_stored(as_document(version)) for version in (update.old, update.new))
+    paths = (change.path for change in rules.refused_changes(old, new))
     names = {path[1] for path in paths if ".".join(path) != _SIZE} - {"dataSource", "dataSourceRef"}
     # The API server fills in either of the two sources from the other.
     if update.new.spec.data_source or not update.new.spec.data_source_ref:
@@ -187,7 +190,7 @@ def _class_annotation(
     old: Object | None, last: Object | None, manifest: PersistentVolumeClaim
 ) -> Iterator[InvalidField]:
     """Yield a refusal if the class in the old annotation changes. It may move to its field."""
-    was, now = (own and own.metadata.annotations.get(BETA_CLASS) for own in (old, manifest))
+    was, now = (item and item.metadata.annotations.get(BETA_CLASS) for item in (old, manifest))
     is_dropped = last is not None and BETA_CLASS in last.metadata.annotations
     moves = now is None and was == manifest.spec.storage_class_name
     if old is not None and (was or "") != (now or "") and (now or is_dropped) and not moves:
@@ -202,12 +205,12 @@ def _outside_limits(claim: PersistentVolumeClaim, admission: Admission) -> Itera
     size = storage_bytes(claim.spec.resources.requests)
     if old is not None and size == storage_bytes(old.spec.resources.requests):
         return
-    for own in admission.limit_ranges.get(claim.namespace, ()):
-        for limit in (each for each in own.spec.limits if each.type == claim.kind_name):
+    for limit_range in admission.limit_ranges.get(claim.namespace, ()):
+        for limit in (each for each in limit_range.spec.limits if each.type == claim.kind_name):
             if size < storage_bytes(limit.min):
-                yield f"LimitRange {own.name} requires at least {limit.min['storage']}"
+                yield f"LimitRange {limit_range.name} requires at least {limit.min['storage']}"
             elif size > storage_bytes(limit.max) > 0:
-                yield f"LimitRange {own.name} allows at most {limit.max['storage']}"
+                yield f"LimitRange {limit_range.name} allows at most {limit.max['storage']}"
     for _, quota in sorted(admission.snapshot.all(ResourceQuota).items()):
         for resource in sorted(quota.spec.hard) if quota.namespace == claim.namespace else ():
             used = sum(
@@ -226,7 +229,7 @@ def _resize(update: _Update, admission: Admission) -> Iterator[InvalidField]:
         return
     sizes = "from {} to {}".format(*(each["storage"] for each in requests))
     name = class_of(old if update.is_stored else admission.claim(old))
-    own = snapshot.get(StorageClass, name)
+    storage_class = snapshot.get(StorageClass, name)
     # A claim that was written by hand has no status.
     is_bound = old.status.phase == "Bound" or (old.spec.volume_name and not old.metadata.uid)
     if update.is_stored and not is_bound:
@@ -237,7 +240,7 @@ def _resize(update: _Update, admission: Admission) -> Iterator[InvalidField]:
         recovers = admission.server.since(32)
         if not (recovers and 0 < storage_nano(old.status.capacity) < now):
             yield InvalidField(_SIZE, f"cannot shrink {sizes}", NEW_CLAIM)
-    elif own is None:
+    elif storage_class is None:
         known = snapshot.read(StorageClass) if name else not old.takes_default or update.is_stored
         why = f"StorageClass {name} does not exist" if name else "it has no StorageClass"
         why = why if known else "its StorageClass is not known"
@@ -247,10 +250,10 @@ def _resize(update: _Update, admission: Admission) -> Iterator[InvalidField]:
             NEW_CLAIM,
             is_certain=known,
         )
-    elif own.allow_volume_expansion is None and snapshot.may_lack_fields:
+    elif storage_class.allow_volume_expansion is None and snapshot.may_lack_fields:
         why = f"can grow {sizes} only if its StorageClass allows expansion, which is not known"
         yield InvalidField(_SIZE, why, is_certain=False)
-    elif not own.allow_volume_expansion:
+    elif not storage_class.allow_volume_expansion:
         yield InvalidField(
             _SIZE,
             f"cannot grow {sizes}: StorageClass {name} does not allow expansion",
@@ -319,8 +322,8 @@ def _ports_and_type(
 def _node_ports(service: Service, delivery: Delivery) -> Iterator[InvalidField]:
     """Yield a refusal for each other Service that has one of these node ports."""
     written, stored = delivery.manifests.objects.all(Service), delivery.before.all(Service)
-    own = stored.get(key_of(service), Service()).spec.node_ports
-    wanted = service.spec.node_ports - own if service.spec.has_node_ports else ()
+    held = stored.get(key_of(service), Service()).spec.node_ports
+    wanted = service.spec.node_ports - held if service.spec.has_node_ports else ()
     for key, other in {**stored, **written}.items() if wanted else ():
         if key != key_of(service) and (taken := other.spec.node_ports.intersection(wanted)):
             # Helm deletes after it has applied. Other tools may delete first.

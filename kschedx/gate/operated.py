@@ -118,7 +118,7 @@ class ResourceChange(Record):
 
     def peers(self, fine: Collection[str]) -> tuple[int, str]:
         """Return the number of pods in the roles that are not all `fine`, and a noun for them."""
-        roles = sorted({own.role for name, own in self.sets.items() if name not in fine})
+        roles = sorted({pod_set.role for name, pod_set in self.sets.items() if name not in fine})
         roles = roles or sorted(self.sizes)
         noun = f"{join_names(roles)} pod" if len(roles) < len(self.sizes) else "pod"
         return sum(self.sizes[role] for role in roles), noun
@@ -137,10 +137,18 @@ class ResourceChange(Record):
             yield Checked(ObjectName.of(item), manifests.source(item), change)
 
     def translate(self, suspects: Iterable[Suspect], waiting: Iterable[str]) -> tuple[Suspect, ...]:
-        """Return the resource's fields for the fields of a pod. `waiting` names pods without a node."""
+        """Return the resource's fields for the fields of a pod.
+
+        `waiting` names pods without a node.
+        """
         blamed = [self.sets[name] for name in waiting if name in self.sets] or self.sets.values()
         sets = {id(pods): pods for pods in blamed}.values()
-        fields = (own for pods in sets for each in suspects for own in _translated(each, pods))
+        fields = (
+            translated
+            for pods in sets
+            for each in suspects
+            for translated in _translated(each, pods)
+        )
         return (*fields, *map(_as_suspect, self.triggers))
 
 
@@ -150,9 +158,11 @@ def _translated(suspect: Suspect, pods: PodSet) -> Iterable[Suspect]:
     return map(_as_suspect, pods.fields(REPLICAS)) if suspect.path[-1] == REPLICAS else (suspect,)
 
 
-def _as_suspect(own: ResourceField) -> Suspect:
-    steps = (step for step in own.path if not (isinstance(step, str) and step.isdecimal()))
-    return Suspect(("spec", *steps), object=ObjectName.of(own.resource))
+def _as_suspect(resource_field: ResourceField) -> Suspect:
+    steps = (
+        step for step in resource_field.path if not (isinstance(step, str) and step.isdecimal())
+    )
+    return Suspect(("spec", *steps), object=ObjectName.of(resource_field.resource))
 
 
 class PlannedStage(Record):
@@ -165,27 +175,40 @@ class PlannedStage(Record):
 
 def limits(changes: Sequence[ResourceChange], failing: Collection[ObjectName]) -> Iterator[str]:
     """Yield notes on how rollouts are known, and on what the verdicts that pass do not cover."""
-    if read := [str(own.shown) for own in changes if own.is_rolled_by_source]:
+    if read := [str(change.shown) for change in changes if change.is_rolled_by_source]:
         yield f"the rollout of {join_names(read)} is known only from the operator's source"
-    for own in (own for own in changes if own.removed):
-        yield f"the removal of {few_names(own.removed)} from {own.shown} is not simulated"
-    changes = [own for own in changes if own.shown not in failing]
-    for own in (own for own in changes if own.suspension):
-        yield f"{own.shown} has {own.suspension}, and the pods that this stops are not checked"
-    new = [own for own in changes if own.is_new]
+    for resource_change in (change for change in changes if change.removed):
+        yield (
+            f"the removal of {few_names(resource_change.removed)} from "
+            f"{resource_change.shown} is not simulated"
+        )
+    changes = [change for change in changes if change.shown not in failing]
+    for resource_change in (change for change in changes if change.suspension):
+        yield (
+            f"{resource_change.shown} has {resource_change.suspension}, "
+            "and the pods that this stops are not checked"
+        )
+    new = [change for change in changes if change.is_new]
     if new:
-        names = join_names([str(own.shown) for own in new])
+        names = join_names([str(change.shown) for change in new])
         yield f"for {names}, volumes and whatever the operator adds to the pods are not checked"
     left_out: dict[str, list[str]] = {}
-    for own in new:
-        left_out.setdefault(Place(own.written[0]).rules.left_out, []).append(str(own.shown))
+    for resource_change in new:
+        left_out.setdefault(Place(resource_change.written[0]).rules.left_out, []).append(
+            str(resource_change.shown)
+        )
     for what, owners in left_out.items():
         yield from [f"also not checked for {join_names(owners)}: {what}"] if what else ()
-    if more := [str(own.shown) for own in changes if own.adds_pods and own not in new]:
+    if more := [str(change.shown) for change in changes if change.adds_pods and change not in new]:
         yield f"the volumes of the added pods of {join_names(more)} are not checked"
-    same = [str(own.shown) for own in changes if own.target and own.target.change == SAME]
+    same = [
+        str(change.shown) for change in changes if change.target and change.target.change == SAME
+    ]
     if same:
-        yield f"for {join_names(same)}, only images and the fields that affect scheduling are compared"
+        yield (
+            f"for {join_names(same)}, "
+            "only images and the fields that affect scheduling are compared"
+        )
 
 
 def resource_changes(manifests: Manifests, applier: Applier) -> tuple[ResourceChange, ...]:
@@ -230,11 +253,11 @@ class _Planner:
 
         change = ResourceChange(tuple(sorted(written, key=order)))
         sets = pod_sets_of(list(new.values()), whole)
-        was = {own.prefix: own for own in pod_sets_of(list(old.values()), whole)}
+        was = {pod_set.prefix: pod_set for pod_set in pod_sets_of(list(old.values()), whole)}
         # Without its StatefulSet in the snapshot, only that one's name links a pod to the resource.
         keys: tuple[Operated | Owner, ...] = (
             whole,
-            *(Owner(StatefulSet.kind_name, "", own.prefix) for own in sets),
+            *(Owner(StatefulSet.kind_name, "", pod_set.prefix) for pod_set in sets),
         )
         keys += tuple(self._children(written[0]))
         pods = [pod for key in keys for pod in self._pods.get((namespace, key), ())]
@@ -243,20 +266,20 @@ class _Planner:
         before = self._workloads.get(Owner.of(empty))
         names = {pod.name for pod in before.pods} if before else set()
         is_run = (whole.group, whole.kind) in STAGES
-        shrinking = [own for own in sets if _shrinks(own, was)]
+        shrinking = [pod_set for pod_set in sets if _shrinks(pod_set, was)]
         stay = (p for p in pods if not (is_run or any(s.has(p.name, p.labels) for s in shrinking)))
         change = replace(change, other_pods=tuple(p.key for p in stay if p.name not in names))
         pause = next(filter(None, (item.pause for item in new.values())), "")
         resumes = not pause and any(item.pause for item in old.values())
         unchanged = all(order(item)[0] for item in written) and not resumes
-        refusals = (refused_request(own.place) for own in sets if not unchanged)
+        refusals = (refused_request(pod_set.place) for pod_set in sets if not unchanged)
         if refused := next(filter(None, refusals), None):
             return replace(change, refused=refused, without_target=CHANGED if old else NEW)
         paused = pause and f"{pause}, so the change is not rolled out"
         if reason := paused or _why_unknown(written, sets, was, has_pods=bool(pods)):
             return change if unchanged else replace(change, unchecked=reason)
         exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
-        suspension = next(filter(None, (own.suspension for own in sets)), "")
+        suspension = next(filter(None, (pod_set.suspension for pod_set in sets)), "")
         kind: Change = CHANGED if suspension and not unchanged else SAME
         change = replace(
             change, suspension=suspension, without_target=kind if exists or pods else NEW
@@ -272,13 +295,15 @@ class _Planner:
                 return replace(change, stages=(self._planned(change, empty, stage),))
             return self._without_rollout(change, empty, pods, was, sets)
         named = (pod for pod in pods if pod.name in names)  # and no helpers, such as a pooler
-        parts = {own.kind for pod in named for own in operators_of_pod(pod, self._cluster)[:1]}
-        if parts <= {own.place.resource.kind for own in sets}:
+        parts = {
+            operated.kind for pod in named for operated in operators_of_pod(pod, self._cluster)[:1]
+        }
+        if parts <= {pod_set.place.resource.kind for pod_set in sets}:
             return self._with_rollout(change, before, was, sets)
         return self._without_parts(change, before, was, replace(sets[0], replicas=before.replicas))
 
     def _children(self, item: CustomResource) -> Iterator[Operated]:
-        """Yield the resources that own pods on behalf of this one, such as a RayJob's RayCluster."""
+        """Yield the resources that own pods for this one, such as a RayJob's RayCluster."""
         if child := Place(item).rules.child:
             name = re.compile(re.escape(item.name) + child[2])
             for namespace, top in self._pods:
@@ -295,14 +320,14 @@ class _Planner:
         if item.value("suspend"):
             return change
         parts = list(STAGES[item.group, item.kind](item))
-        left_out = list(dict.fromkeys(own for own in parts if isinstance(own, str)))
+        left_out = list(dict.fromkeys(part for part in parts if isinstance(part, str)))
         different: dict[str, Stage] = {}
-        for stage in (own for own in parts if isinstance(own, Stage) and own.pods.replicas):
+        for stage in (part for part in parts if isinstance(part, Stage) and part.pods.replicas):
             different.setdefault(repr((stage.pods.spec, stage.doubt)), stage)
         if len(different) > MAX_STAGES:
             left_out.append(f"only {MAX_STAGES} of its different pods were simulated")
         first = islice(different.values(), MAX_STAGES)
-        stages = tuple(self._planned(change, empty, own) for own in first)
+        stages = tuple(self._planned(change, empty, first_stage) for first_stage in first)
         more = f" (and {len(left_out) - 1} more)" if left_out[1:] else ""
         return replace(change, stages=stages, unchecked="".join(left_out[:1]) + more)
 
@@ -316,7 +341,10 @@ class _Planner:
     def _without_parts(
         self, change: ResourceChange, before: NamedPods, was: _Sets, pods: PodSet
     ) -> ResourceChange:
-        """Roll out a resource whose parts were not read. Only its image is sure to reach their pods."""
+        """Roll out a resource whose parts were not read.
+
+        Only its image is sure to reach their pods.
+        """
         old = was.get(pods.prefix)
         if any(
             changed_template(
@@ -335,7 +363,7 @@ class _Planner:
     def _applied(self, item: CustomResource) -> CustomResource:
         """Return the resource as the cluster stores it after its manifest is applied."""
         snapshots = self._cluster, self._applier.base or Snapshot()
-        stored, last = (own.get(type(item), key_of(item)) for own in snapshots)
+        stored, last = (snapshot.get(type(item), key_of(item)) for snapshot in snapshots)
         if stored is None or self._applier.skips(stored, item):
             return stored or item
         removes = last is None and self._applier.removes_if_owner_unknown
@@ -344,7 +372,7 @@ class _Planner:
         marks = {}
         for name in ("annotations", "labels"):
             has, gone, now = (getattr(o.metadata, name) if o else {} for o in (stored, last, item))
-            marks[name] = {key: own for key, own in has.items() if key not in gone} | now
+            marks[name] = {key: value for key, value in has.items() if key not in gone} | now
         return replace(item, metadata=replace(item.metadata, **marks), spec=spec)
 
     def _with_rollout(
@@ -352,64 +380,70 @@ class _Planner:
     ) -> ResourceChange:
         """Apply the change to the running pods, and add or remove pods as the replicas ask."""
         item, blamed = before, dict[str, PodSet]()
-        kept = {own.prefix for own in sets if own.replicas}
-        removed = [own for own in was.values() if own.replicas and own.prefix not in kept]
+        kept = {pod_set.prefix for pod_set in sets if pod_set.replicas}
+        removed = [
+            pod_set for pod_set in was.values() if pod_set.replicas and pod_set.prefix not in kept
+        ]
         if removed and not kept:
             return replace(change, unchecked="the removal of all its pods is not simulated")
-        staying = {pod.name for own in sets if own.replicas for pod in _members(before, own)}
-        gone = {pod.name for own in removed for pod in _members(before, own)} - staying
+        staying = {
+            pod.name for pod_set in sets if pod_set.replicas for pod in _members(before, pod_set)
+        }
+        gone = {pod.name for pod_set in removed for pod in _members(before, pod_set)} - staying
         change = replace(change, removed=tuple(sorted(gone)))
-        for own in sets:
-            old, members = was.get(own.prefix), _members(item, own)
+        for pods in sets:
+            old, members = was.get(pods.prefix), _members(item, pods)
             changed = {
-                p.name: p.with_template(changed_template(p.template, old, own)) for p in members
+                p.name: p.with_template(changed_template(p.template, old, pods)) for p in members
             }
             first = next((pod for pod in members if pod != changed[pod.name]), None)
             if first is not None:
-                fields = changed_fields(first.template, changed[first.name].template, own)
+                fields = changed_fields(first.template, changed[first.name].template, pods)
                 change = replace(change, triggers=(*change.triggers, *fields))
-            grows = own.replicas > max(len(members), 0 if old is None else old.replicas)
+            grows = pods.replicas > max(len(members), 0 if old is None else old.replicas)
             if first is not None or grows:
                 item = replace(item, pods=tuple(changed.get(pod.name, pod) for pod in item.pods))
-                change, item = self._resized(change, item, own)
-                blamed |= {pod.name: own for pod in _members(item, own)}
-            elif _shrinks(own, was):
-                change, item = self._resized(change, item, own)
+                change, item = self._resized(change, item, pods)
+                blamed |= {pod.name: pods for pod in _members(item, pods)}
+            elif _shrinks(pods, was):
+                change, item = self._resized(change, item, pods)
         if not item.pods:
             return change
         was_there = {pod.name: pod for pod in before.pods}
         differs = any(was_there.get(pod.name, pod) != pod for pod in item.pods)
-        versions = {own.version for own in (*was.values(), *sets)} - {""}
+        versions = {pod_set.version for pod_set in (*was.values(), *sets)} - {""}
         differs |= bool(blamed) and len(versions) > 1  # a new set may be the first to get it
         kind: Change = CHANGED if differs else SCALED if blamed else SAME
         item = item.selecting(blamed) if blamed else item
         return self._with_target(replace(change, sets=blamed), item, before, kind)
 
     def _resized(
-        self, change: ResourceChange, item: NamedPods, own: PodSet
+        self, change: ResourceChange, item: NamedPods, pod_set: PodSet
     ) -> tuple[ResourceChange, NamedPods]:
         """Give a set its number of pods. StatefulSets do that themselves, with their claims."""
-        owners = {pod.controller.name: pod.controller.kind for pod in _members(item, own)}
+        owners = {pod.controller.name: pod.controller.kind for pod in _members(item, pod_set)}
         stateful_sets = [
             name
             for name, kind in owners.items()
             if kind == StatefulSet.kind_name
             and self._cluster.get(StatefulSet, f"{item.namespace}/{name}")
         ]
-        for name in stateful_sets if own.replicas else ():
-            item = item.with_set_size(name, min(own.replicas // own.shards, MAX_SET_SIZE))
+        for name in stateful_sets if pod_set.replicas else ():
+            item = item.with_set_size(name, min(pod_set.replicas // pod_set.shards, MAX_SET_SIZE))
         row = replacement_for(item)
         # An operator removes the highest numbers first, and a primary last.
         members = sorted(
-            _members(item, own), key=lambda p: (-row.rank_of(p.labels), len(p.name), p.name)
+            _members(item, pod_set), key=lambda p: (-row.rank_of(p.labels), len(p.name), p.name)
         )
-        surplus = {pod.name for pod in members[own.replicas :] if not stateful_sets}
+        surplus = {pod.name for pod in members[pod_set.replicas :] if not stateful_sets}
         self._taken.update(f"{item.namespace}/{pod.name}" for pod in members)
         like = members[-1].template if members else None
-        change, added = self._add(change, own, own.replicas - len(members), like)
+        change, added = self._add(change, pod_set, pod_set.replicas - len(members), like)
         if like is None and item.pods:
             running = item.pods[0].template
-            added = [replace(p, template=with_image_like(p.template, running, own)) for p in added]
+            added = [
+                replace(p, template=with_image_like(p.template, running, pod_set)) for p in added
+            ]
         return change, replace(
             item, pods=(*(p for p in item.pods if p.name not in surplus), *added)
         )
@@ -426,34 +460,34 @@ class _Planner:
         pods: list[NamedPod] = []
         blamed: dict[str, PodSet] = {}
         sizes: Counter[str] = Counter()
-        for own in sets:
-            members = [pod for pod in running if own.has(pod.name, pod.labels)]
-            old = was.get(own.prefix)
+        for pod_set in sets:
+            members = [pod for pod in running if pod_set.has(pod.name, pod.labels)]
+            old = was.get(pod_set.prefix)
             if old is not None and not old.replicas:
                 old = None  # another set has made these pods
             nodes = None
-            if own.place.rules.tied_to:
-                nodes, members = tied_nodes(own, members, self._cluster)
-            sizes[own.role] += own.replicas if nodes is None else len(nodes)
+            if pod_set.place.rules.tied_to:
+                nodes, members = tied_nodes(pod_set, members, self._cluster)
+            sizes[pod_set.role] += pod_set.replicas if nodes is None else len(nodes)
             templates = [PodTemplate(metadata=pod.metadata, spec=pod.spec) for pod in members]
-            if any(changed_template(each, old, own) != each for each in templates):
+            if any(changed_template(each, old, pod_set) != each for each in templates):
                 gone = (item for pod in members for item in (pod, *controllers(pod, self._cluster)))
                 reason = change.unchecked or _NO_CONTROLLER
                 change = replace(change, deleted=(*change.deleted, *gone), unchecked=reason)
                 members = []
-            elif nodes is None and old is not None and own.replicas <= old.replicas and members:
+            elif nodes is None and old is not None and pod_set.replicas <= old.replicas and members:
                 continue
             if nodes is None:
-                change, added = self._add(change, own, own.replicas - len(members), None)
+                change, added = self._add(change, pod_set, pod_set.replicas - len(members), None)
             else:
                 nodes = without_pods(nodes, members)
-                change, added = self._add(change, own, len(nodes), None)
+                change, added = self._add(change, pod_set, len(nodes), None)
                 added = [
-                    replace(pod, template=tied_template(own, pod.template, node))
+                    replace(pod, template=tied_template(pod_set, pod.template, node))
                     for pod, node in zip(added, nodes, strict=False)
                 ]
             pods += added
-            blamed |= {pod.name: own for pod in added}
+            blamed |= {pod.name: pod_set for pod in added}
         if not pods:
             return change
         return self._with_target(
@@ -472,7 +506,9 @@ class _Planner:
         """Return new pods of a set. They copy the template `like`, but not its volume claims."""
         resource, template = pods.place.resource, pods.template
         if like is not None:
-            volumes = tuple(own for own in like.spec.volumes if not own.persistent_volume_claim)
+            volumes = tuple(
+                volume for volume in like.spec.volumes if not volume.persistent_volume_claim
+            )
             template = replace(like, spec=replace(like.spec, volumes=volumes))
         change = replace(change, adds_pods=change.adds_pods or number > 0)
         if like is None and number > 0 and (label := next(pods.unknown_labels(), "")):
@@ -548,17 +584,17 @@ def _why_shrinking_is_unknown(pods: PodSet, was: _Sets) -> str:
 
 
 def _why_partly(sets: Sequence[PodSet], was: _Sets, pods: Sequence[Pod]) -> str:
-    """Return which field adds something to the pods that no running pod shows; empty if none does."""
-    for own in sets:
-        now = set(unknown_additions(own.place, own.spec))
-        runs = next((pod for pod in pods if own.has(pod.name, pod.labels)), None)
-        old = was.get(own.prefix, own)
-        for name in fields_left_out(runs, was.get(own.prefix), own) if runs else ():
+    """Return which field adds something to the pods that no running pod shows; or else ""."""
+    for pod_set in sets:
+        now = set(unknown_additions(pod_set.place, pod_set.spec))
+        runs = next((pod for pod in pods if pod_set.has(pod.name, pod.labels)), None)
+        old = was.get(pod_set.prefix, pod_set)
+        for name in fields_left_out(runs, was.get(pod_set.prefix), pod_set) if runs else ():
             return f"a change of its field {name} is not modelled"
         for name in overriding_fields(old.place):
             return f"its former {name} is not modelled"
         same = now & set(unknown_additions(old.place, old.spec) if runs else ())
-        if old.spec.get(SPREAD) != own.spec.get(SPREAD):  # new rules lack the operator's part
+        if old.spec.get(SPREAD) != pod_set.spec.get(SPREAD):  # new rules lack the operator's part
             same = {path for path in same if not path.startswith(SPREAD)}
         for path in sorted({*now, *unknown_additions(old.place, old.spec)} - same):
             return f"its field {re.split('[./]', path)[-1]} is not modelled"

@@ -1,4 +1,4 @@
-"""Applies the change of a custom resource to a running pod, which keeps its operator's additions."""
+"""Applies the change of a custom resource to a running pod, keeping its operator's additions."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ _OTHER_SETTINGS: Final = (SCHEDULER, HOST_NETWORK, "runtimeClassName", RESOURCES
 _NOT_APPLIED: Final = ("nodeName", "overhead", "resourceClaims", "schedulingGates", *_GANGS)
 
 
-def changed_template(own: PodTemplate, old: PodSet | None, new: PodSet) -> PodTemplate:
+def changed_template(template: PodTemplate, old: PodSet | None, new: PodSet) -> PodTemplate:
     """Return a pod's template after its set changes from `old` to `new`.
 
     Without `old`, a setting counts as changed if `new` states it and the pod lacks it.
     """
-    spec = as_document(own.spec)
+    spec = as_document(template.spec)
     if old is not None:  # else a default could not be told from another one of the operator
         old, new = old.completed, new.completed
     for setting in (*PLACEMENT, *_OTHER_SETTINGS):
@@ -48,15 +48,15 @@ def changed_template(own: PodTemplate, old: PodSet | None, new: PodSet) -> PodTe
             spec = with_value(spec, setting, _replaced(setting, has, was, now))
     for group in ("containers", "initContainers"):
         spec = with_value(spec, group, _containers(spec.get(group, []), group, old, new))
-    labels = own.metadata.labels
+    labels = template.metadata.labels
     if old is not None and old.all_labels != new.all_labels:
         labels = {k: v for k, v in labels.items() if k not in old.all_labels} | new.all_labels
     changed = convert(spec, PodSpec)
-    return replace(own, metadata=replace(own.metadata, labels=labels), spec=changed)
+    return replace(template, metadata=replace(template.metadata, labels=labels), spec=changed)
 
 
 def fields_left_out(pod: Pod, old: PodSet | None, new: PodSet) -> list[str]:
-    """Return the fields that affect scheduling, and that `changed_template` does not give the pod."""
+    """Return fields that affect scheduling and that `changed_template` does not give the pod."""
     changed = changed_template(PodTemplate(spec=replace(pod.spec, node_name="")), old, new)
     return sorted(name for name, _ in {*_demands(new.template.spec)} - {*_demands(changed.spec)})
 
@@ -64,9 +64,9 @@ def fields_left_out(pod: Pod, old: PodSet | None, new: PodSet) -> list[str]:
 def _demands(spec: PodSpec) -> Iterator[tuple[str, object]]:
     plain = as_document(spec)
     yield from ((name, repr(plain[name])) for name in _NOT_APPLIED if plain.get(name))
-    for own in (*spec.init_containers, *spec.containers):
-        yield from (("hostPort", port.host_port) for port in own.ports if port.host_port)
-        yield from [("restartPolicy", own.name)] if own.restartable else ()
+    for container in (*spec.init_containers, *spec.containers):
+        yield from (("hostPort", port.host_port) for port in container.ports if port.host_port)
+        yield from [("restartPolicy", container.name)] if container.restartable else ()
     for volume in spec.volumes:
         claim = volume.persistent_volume_claim
         if claim or volume.ephemeral:
@@ -98,17 +98,17 @@ def _lacks(setting: str, has: Any, new: PodSet) -> bool:
     if setting != ANTI_AFFINITY or generated is None:
         return bool(now) and not _contains(has, now)
     # The selector of the generated term differs between versions of the operator.
-    own, stated = (
+    present, stated = (
         {term.get("topologyKey") for term in value_at(side, REQUIRED) or ()} for side in (has, now)
     )
-    return own != stated if new.place.value(generated.type) else not own >= stated
+    return present != stated if new.place.value(generated.type) else not present >= stated
 
 
 def _contains(has: Any, stated: Any) -> bool:
     if isinstance(stated, dict):
         return isinstance(has, dict) and all(_contains(has.get(k), v) for k, v in stated.items())
     if isinstance(stated, list) and all(isinstance(item, dict) for item in stated):
-        return all(any(_contains(own, item) for own in has or ()) for item in stated)
+        return all(any(_contains(entry, item) for entry in has or ()) for item in stated)
     return bool(has == stated)
 
 
@@ -116,25 +116,25 @@ def _replaced(setting: str, has: Any, was: Any, now: Any) -> Any:
     """Return a setting's new value, with the tolerations and selectors that others have added."""
     if setting == TOLERATIONS:
         stated = [*(was or ()), *(now or ())]
-        return [*(now or ()), *(own for own in has or () if own not in stated)]
+        return [*(now or ()), *(entry for entry in has or () if entry not in stated)]
     if setting == SELECTOR and was is not None:
         return {key: value for key, value in (has or {}).items() if key not in was} | (now or {})
     return now
 
 
-def _containers(own: list[Plain], group: str, old: PodSet | None, new: PodSet) -> list[Plain]:
+def _containers(current: list[Plain], group: str, old: PodSet | None, new: PodSet) -> list[Plain]:
     def by_name(pods: PodSet) -> dict[str, Plain]:
         stated = pods.spec.get(group, [])
         names = [container.get("name", "") for container in stated]
-        if group == "containers" and own:
-            index, main = (main_index(each, pods.place.rules) for each in (stated, own))
-            if all(names[index] != container.get("name") for container in own):
-                names[index] = own[main].get("name", "")  # the operator has named it
+        if group == "containers" and current:
+            index, main = (main_index(each, pods.place.rules) for each in (stated, current))
+            if all(names[index] != container.get("name") for container in current):
+                names[index] = current[main].get("name", "")  # the operator has named it
         return dict(zip(names, stated, strict=True))
 
     was, now = {} if old is None else by_name(old), by_name(new)
     result, order = [], list(now)
-    for index, container in enumerate(own):
+    for index, container in enumerate(current):
         name = container.get("name", "")
         if name in now:
             before = None if old is None else was.get(name, {})
@@ -142,7 +142,7 @@ def _containers(own: list[Plain], group: str, old: PodSet | None, new: PodSet) -
             if old is None and stated.get(RESOURCES) == new.place.rules.default_resources:
                 stated = with_value(stated, RESOURCES, None)  # the manifest states none
             changed = _container(container, before, stated)
-            is_main = group == "containers" and index == main_index(own, new.place.rules)
+            is_main = group == "containers" and index == main_index(current, new.place.rules)
             result.append(_with_release(changed, old, new) if is_main else changed)
         elif name not in was:
             result.append(container)
@@ -154,12 +154,18 @@ def _containers(own: list[Plain], group: str, old: PodSet | None, new: PodSet) -
     return [next(moved) if each.get("name") in order else each for each in result]
 
 
-def _container(own: Plain, was: Plain | None, now: Plain) -> Plain:
+def _container(container: Plain, was: Plain | None, now: Plain) -> Plain:
     stated = _amounts(now)
-    if stated != _amounts(was) if was is not None else not stated.items() <= _amounts(own).items():
-        own = with_value(own, RESOURCES, now.get(RESOURCES))
+    if (
+        stated != _amounts(was)
+        if was is not None
+        else not stated.items() <= _amounts(container).items()
+    ):
+        container = with_value(container, RESOURCES, now.get(RESOURCES))
     image = now.get("image")
-    return {**own, "image": image} if image and image != (was or {}).get("image") else own
+    return (
+        {**container, "image": image} if image and image != (was or {}).get("image") else container
+    )
 
 
 def _amounts(container: Plain) -> dict[tuple[str, str], int]:
@@ -167,7 +173,9 @@ def _amounts(container: Plain) -> dict[tuple[str, str], int]:
     limits = value_at(container, "resources.limits") or {}
     requests = limits | (value_at(container, "resources.requests") or {})
     sides = {"requests": requests, "limits": limits}
-    return {(side, name): nano(own[name]) for side, own in sides.items() for name in own}
+    return {
+        (side, name): nano(amounts[name]) for side, amounts in sides.items() for name in amounts
+    }
 
 
 def _with_release(container: Plain, old: PodSet | None, new: PodSet) -> Plain:
@@ -185,10 +193,10 @@ def _with_release(container: Plain, old: PodSet | None, new: PodSet) -> Plain:
     return with_value(container, "image", image)
 
 
-def with_image_like(own: PodTemplate, running: PodTemplate, pods: PodSet) -> PodTemplate:
+def with_image_like(template: PodTemplate, running: PodTemplate, pods: PodSet) -> PodTemplate:
     """Give the template of a new set the main image of a running pod, in the resource's version."""
-    spec, rules = as_document(own.spec), pods.place.rules
+    spec, rules = as_document(template.spec), pods.place.rules
     containers, others = spec["containers"], as_document(running.spec)["containers"]
     index, image = main_index(containers, rules), others[main_index(others, rules)].get("image", "")
     containers[index] = _with_release({"image": image} | containers[index], None, pods)
-    return replace(own, spec=convert(spec, PodSpec))
+    return replace(template, spec=convert(spec, PodSpec))

@@ -22,7 +22,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def whole_of(resource: CustomResource) -> Operated:
-    """Return the resource whose pods are replaced together with this one's, such as a pool's Kafka."""
+    """Return the resource whose pods are replaced with this one's, such as a pool's Kafka."""
     return whole_resource(Operated(resource.group, resource.kind, resource.name), resource)
 
 
@@ -32,10 +32,13 @@ def resources_in(snapshot: Snapshot) -> Iterator[CustomResource]:
 
 
 def pod_sets_of(resources: Sequence[CustomResource], whole: Operated) -> list[PodSet]:
-    """Return the sets of pods of a resource and its parts. Parts replace the resource's own pods."""
-    top = next((own for own in resources if own.kind == whole.kind), None)
-    parts = [own for own in resources if own is not top] or resources
-    return [pod_set(place, whole.name, top) for own in parts for place in places_of(own)]
+    """Return the sets of pods of a resource and its parts.
+
+    Parts replace the resource's own pods.
+    """
+    top = next((resource for resource in resources if resource.kind == whole.kind), None)
+    parts = [resource for resource in resources if resource is not top] or resources
+    return [pod_set(place, whole.name, top) for resource in parts for place in places_of(resource)]
 
 
 def tied_nodes(
@@ -55,7 +58,7 @@ def tied_nodes(
         nodes = [node for node in nodes if not node.spec.unschedulable]
     if place.field == STORAGE_NODES:
         nodes = [
-            own for own in nodes if place.name in (own.name, own.metadata.labels.get(HOSTNAME))
+            node for node in nodes if place.name in (node.name, node.metadata.labels.get(HOSTNAME))
         ]
     selects = DaemonNodes(_as_daemon_set(pods.template))
     names = dict.fromkeys(node.name for node in nodes if selects.include(NodeView(node)))

@@ -24,14 +24,22 @@ def refused_fields(
     Without `certain`, yield those that it may or may not reject instead.
     """
     for target in delivery.targets if certain else ():
-        yield from ((target.shown, own) for own in target.refused)
-    yield from ((own.shown, own.refused) for own in delivery.resources if own.refused and certain)
+        yield from ((target.shown, invalid) for invalid in target.refused)
+    yield from (
+        (change.shown, change.refused)
+        for change in delivery.resources
+        if change.refused and certain
+    )
     yield from refused_by_table(delivery) if certain else ()
     hook_rules = delivery.manifests.hook_rules
     for item in delivery.manifests.items:
         if not isinstance(item, WITH_PODS) and not hook_rules.events(item):
             refused = (*invalid_fields(item), *refused_in(item, delivery))
-            yield from ((ObjectName.of(item), own) for own in refused if own.is_certain == certain)
+            yield from (
+                (ObjectName.of(item), invalid)
+                for invalid in refused
+                if invalid.is_certain == certain
+            )
 
 
 def refusals_with_fixes(

@@ -66,7 +66,7 @@ class Simulate(Protocol):
 
 
 class RolloutProblem(Record):
-    """A changed workload whose rollout stops, may stop, waits for something outside, or is unknown."""
+    """A changed workload whose rollout stops, may stop, waits for outside help, or is unknown."""
 
     target: CheckTarget
     result: RolloutResult

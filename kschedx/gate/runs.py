@@ -18,7 +18,7 @@ from kschedx.snapshot.snapshot import Snapshot
 def check_runs(context: CheckContext) -> Iterator[Finding]:
     """Yield the findings about the stages of all runs in the manifests."""
     for change in context.applied.delivery.resources:
-        found = (own for stage in change.stages for own in _check_stage(context, stage))
+        found = (finding for stage in change.stages for finding in _check_stage(context, stage))
         # A template may be called with several placements.
         yield from {finding.key: finding for finding in found}.values()
 
@@ -28,7 +28,11 @@ def _check_stage(context: CheckContext, planned: PlannedStage) -> Iterator[Findi
     errors = list(filter(is_error, findings))
     if errors and planned.best_case is not None:
         best = _findings(context, planned.best_case)
-        if certain := [own for own in best if own.rule == Unschedulable.code or own in errors]:
+        if certain := [
+            candidate
+            for candidate in best
+            if candidate.rule == Unschedulable.code or candidate in errors
+        ]:
             yield from certain
             return
     for finding in findings:
@@ -58,7 +62,7 @@ def _findings(context: CheckContext, change: ResourceChange) -> list[Finding]:
     start = context.applied.rolled_out.after
     findings = check_alone(context, start, Manifests(Snapshot()), change)
     return [
-        replace(own, suspects=change.translate(own.suspects, ()))
-        for own in findings
-        if own.object == change.shown
+        replace(finding, suspects=change.translate(finding.suspects, ()))
+        for finding in findings
+        if finding.object == change.shown
     ]

@@ -32,7 +32,7 @@ _SPREAD: Final = ("topologySpreadConstraints", Where(("whenUnsatisfiable",), "Do
 
 
 def in_pod(*path: str | Where) -> Suspect:
-    """Name a field of the pod spec, such as "priorityClassName", as a possible cause of a finding."""
+    """Name a field of the pod spec, such as "priorityClassName", as a finding's possible cause."""
     return Suspect(path, in_pod=True)
 
 
@@ -128,7 +128,7 @@ def of_diagnosis(diagnosis: Diagnosis, evidence: Evidence) -> tuple[Suspect, ...
 
 
 def oversized_requests(evidence: Evidence) -> Iterator[Suspect]:
-    """Yield the fields of the resource requests that exceed the allocatable amount of every node."""
+    """Yield the fields of the requests that exceed the allocatable amount of every node."""
     causes = evidence.causes.all(room.InsufficientResource)
     too_small = Counter(each.resource for each in causes if each.requested > each.allocatable)
     for resource, nodes in too_small.items():
@@ -198,8 +198,10 @@ def _claims_at_fault(evidence: Evidence) -> list[str]:
     named = [cause.claim for cause in evidence.causes.all(claims.ClaimCause)]
     named += [cause.claim for cause in evidence.causes.all(room.ClaimInUse)]
     volumes = (volume.persistent_volume_claim for volume in evidence.pod.spec.volumes)
-    own = [f"{evidence.pod.namespace}/{each.claim_name}" for each in volumes if each is not None]
-    return list(dict.fromkeys(named)) or (own if len(own) == 1 else [])
+    claim_keys = [
+        f"{evidence.pod.namespace}/{each.claim_name}" for each in volumes if each is not None
+    ]
+    return list(dict.fromkeys(named)) or (claim_keys if len(claim_keys) == 1 else [])
 
 
 def _claim(evidence: Evidence, *field: str) -> Iterator[Suspect]:
@@ -306,9 +308,9 @@ BY_DIAGNOSIS: Final = {code: find for find, codes in _FINDERS.items() for code i
 def places_of(manifests: Manifests) -> dict[ObjectName, Source | None]:
     """Return the position of each object. A built-in one is also there without its namespace."""
     others = {
-        ObjectName(kind, own, name): manifest.source
+        ObjectName(kind, its_namespace, name): manifest.source
         for (kind, namespace, name), manifest in manifests.built_in.items()
-        for own in (namespace, "")
+        for its_namespace in (namespace, "")
     }
     return others | {ObjectName.of(item): manifests.source(item) for item in manifests.items}
 

@@ -108,7 +108,7 @@ class CheckTarget(Record):
 def targets(
     manifests: Manifests, applier: Applier, others: Iterable[CheckTarget] = ()
 ) -> tuple[CheckTarget, ...]:
-    """Return all workloads and bare pods of the manifests, and `others`, in the order of the manifests."""
+    """Return the workloads and bare pods of the manifests, and `others`, in manifest order."""
     ranges = {Owner(r.kind, r.namespace, r.name): r for r in manifests.replica_ranges}
     workloads = [
         _scale_to_range(_target(manifest, manifests, applier), ranges.get(Owner.of(manifest)))
@@ -116,8 +116,8 @@ def targets(
         for manifest in manifests.objects.all(kind).values()
     ]
     workloads = [
-        replace(own, unread=unread_owner(own.item, applier.stored))
-        for own in _with_referenced_templates(workloads, applier.stored)
+        replace(target, unread=unread_owner(target.item, applier.stored))
+        for target in _with_referenced_templates(workloads, applier.stored)
     ]
     workloads += (*_next_jobs(manifests, applier.server), *others)
     places = {(kind.kind_name, key): n for n, (kind, key) in enumerate(manifests.written.sources)}

@@ -43,13 +43,13 @@ class _Way(Record):
     """The old pods that keep running without a controller."""
 
     def fix(self, *, is_known: bool) -> Fix:
-        steps = tuple(ManualStep(self.sentences[0], command=own) for own in self.commands)
+        steps = tuple(ManualStep(self.sentences[0], command=command) for command in self.commands)
         return Fix(
             steps[:1],
             "its pods become Ready" if is_known else "not replayed",
             complete=is_known,
             replayed=is_known,
-            steps=tuple(own.instructions for own in steps),
+            steps=tuple(step.instructions for step in steps),
             told=(*self.sentences, _READY if is_known else _UNTESTED),
         )
 
@@ -103,20 +103,23 @@ def _ways(target: CheckTarget, delivery: Delivery) -> Iterator[_Way]:
     before = target.before
     if before is None or BY_TYPE[type(before)].custom or target.why_not_simulated:
         return
-    if any(own.needs_recreation for own in target.refused):
+    if any(invalid.needs_recreation for invalid in target.refused):
         ways = _recreations(target, before, delivery)
         yield from (way for way in ways if all(way.commands))
         return
     if any(each.field.endswith(".type") for each in target.refused):
         return  # the patch would be refused too
     written = delivery.manifests.written.original(target.item)
-    for field in (own.field for own in target.refused if own.has_way_out):
+    for field in (invalid.field for invalid in target.refused if invalid.has_way_out):
         if not value_at(written, field):
             strategy, name = field.removesuffix(".rollingUpdate"), target.shown
             value = {"type": value_at(written, f"{strategy}.type")}
             patch = [{"op": "replace", "path": f"/{strategy.replace('.', '/')}", "value": value}]
             sentences = (
-                "Set rollingUpdate to null, and apply client-side, as a server-side apply keeps it.",
+                (
+                    "Set rollingUpdate to null, and apply client-side, "
+                    "as a server-side apply keeps it."
+                ),
                 "For that, use helm upgrade --server-side=false, and --client-side here.",
                 "Or patch the strategy first, which restarts no pod.",
             )
@@ -140,7 +143,7 @@ def _recreations(target: CheckTarget, before: Object, delivery: Delivery) -> Ite
         command = kubectl("delete", *where, "--cascade=foreground")
         yield _Way(replace(fresh, replaces=before), sentences, (command,))
         return
-    notes = ("Existing claims stay as they are.",) * bool(old.claim_templates)
+    notes: tuple[str, ...] = ("Existing claims stay as they are.",) if old.claim_templates else ()
     if replicas_of(new) < replicas_of(target.item):
         notes += (f"Set replicas to {replicas_of(target.item)} first, or it is scaled down.",)
     orphan = kubectl("delete", *where, "--cascade=orphan")
@@ -184,7 +187,7 @@ class _OldPods(Record):
 
     @staticmethod
     def of(old: Rollable, delivery: Delivery) -> "_OldPods":
-        near = [own for own in delivery.before.all(Pod).values() if own.namespace == old.namespace]
+        near = [pod for pod in delivery.before.all(Pod).values() if pod.namespace == old.namespace]
         left = delete_objects(delivery.before, [old]).all(Pod)
         items = [pod for pod in near if left.get(pod.key) is not pod]
         labels = old.template.metadata.labels.items()
@@ -192,8 +195,8 @@ class _OldPods(Record):
         used = set(old.template.metadata.labels).union(*(pod.labels for pod in items))
         others = [pod.labels for pod in near if left.get(pod.key) is pod and not pod.terminating]
         others += [t.template.metadata.labels for t in delivery.targets if _is_beside(t, old)]
-        alike = [own for own in others if shared.items() <= own.items()]
-        apart = {min(own.keys() - used, default="") for own in alike}
+        alike = [other for other in others if shared.items() <= other.items()]
+        apart = {min(other.keys() - used, default="") for other in alike}
         words = (
             *(f"{k}={v}" for k, v in sorted(shared.items())),
             *(f"!{k}" for k in sorted(apart)),
@@ -213,7 +216,7 @@ def _is_beside(target: CheckTarget, old: Rollable) -> bool:
 
 
 def _claim_names(item: Rollable) -> set[str]:
-    return {own.metadata.name for own in item.claim_templates}
+    return {template.metadata.name for template in item.claim_templates}
 
 
 def _selects(new: Rollable, old: Rollable) -> bool:
@@ -233,9 +236,9 @@ def _may_overlap(old: Rollable, new: Rollable, delivery: Delivery) -> bool:
     claims = delivery.manifests.written if delivery.before.assumed_nodes else delivery.before
     shared = _claims_of(old) & _claims_of(new)
     found = (claims.get(PersistentVolumeClaim, f"{old.namespace}/{name}") for name in shared)
-    return all(own and SHARED_MODES.intersection(own.spec.access_modes) for own in found)
+    return all(claim and SHARED_MODES.intersection(claim.spec.access_modes) for claim in found)
 
 
 def _claims_of(item: Object) -> set[str]:
-    sources = (own.persistent_volume_claim for own in template_of(item).spec.volumes)
-    return {own.claim_name for own in sources if own}
+    sources = (volume.persistent_volume_claim for volume in template_of(item).spec.volumes)
+    return {source.claim_name for source in sources if source}

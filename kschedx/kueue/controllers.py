@@ -50,13 +50,19 @@ class KueueState:
         self.queues: dict[str, QueueState] = {}
         self.circular: set[str] = set()
         self.trees: dict[QuotaNode, CohortTree] = {}
-        self._build_trees({name: own.spec for name, own in sorted(snapshot.all(Cohort).items())})
-        workloads = [own for _, own in sorted(snapshot.all(KueueWorkload).items())]
-        stamps = (c.last_transition_time for own in workloads for c in own.status.conditions)
+        self._build_trees(
+            {name: cohort.spec for name, cohort in sorted(snapshot.all(Cohort).items())}
+        )
+        workloads = [workload for _, workload in sorted(snapshot.all(KueueWorkload).items())]
+        stamps = (
+            c.last_transition_time for workload in workloads for c in workload.status.conditions
+        )
         self.now = _seconds(snapshot.taken_at) or max(map(_seconds, stamps), default=0.0)
         self._counter = RequestCounter(snapshot, settings.resources)
         self._matches: dict[tuple[QueueState, str], bool] = {}
-        self.applicants = {own.key: self._add(own) for own in workloads if not own.finished}
+        self.applicants = {
+            workload.key: self._add(workload) for workload in workloads if not workload.finished
+        }
 
     def settle(self) -> None:
         for tree in self.trees.values():
@@ -64,18 +70,22 @@ class KueueState:
 
     def release_evicted(self) -> bool:
         """Let all evicted Workloads give their quota back. Return whether there were any."""
-        evicted = [own for own in self.applicants.values() if own.eviction and own.held is not None]
-        for own in self.applicants.values():
-            own.victims = {}
-        for own in evicted:
-            if (queue := own.queue) and own in queue.holders:
-                queue.release(own)
-                local = self.local_queue(own.workload)
+        evicted = [
+            applicant
+            for applicant in self.applicants.values()
+            if applicant.eviction and applicant.held is not None
+        ]
+        for candidate in self.applicants.values():
+            candidate.victims = {}
+        for candidate in evicted:
+            if (queue := candidate.queue) and candidate in queue.holders:
+                queue.release(candidate)
+                local = self.local_queue(candidate.workload)
                 running = local is not None and local.spec.stop_policy == NOT_STOPPED
                 queue.tree.wakes |= running
                 queue.tree.reconciles |= queue.nested
-            own.held, own.last_try, own.checks = None, None, ()
-            self._enqueue(own, own.eviction.reason if own.eviction else "")
+            candidate.held, candidate.last_try, candidate.checks = None, None, ()
+            self._enqueue(candidate, candidate.eviction.reason if candidate.eviction else "")
         return bool(evicted)
 
     def local_queue(self, workload: KueueWorkload) -> LocalQueue | None:
@@ -95,7 +105,7 @@ class KueueState:
         for name in sorted(depths, key=lambda name: -depths[name]):
             if depths[name]:
                 cohorts[name].join(cohorts[specs[name].parent_name])
-        flavors = {name: own.spec for name, own in self.snapshot.all(ResourceFlavor).items()}
+        flavors = {name: flavor.spec for name, flavor in self.snapshot.all(ResourceFlavor).items()}
         for name, queue in self.queues.items():
             root = queue.path[-1]
             queue.tree = self.trees.setdefault(root, CohortTree(root, self.settings, flavors))
@@ -109,7 +119,9 @@ class KueueState:
         flavors = [flavor.name for group in spec.resource_groups for flavor in group.flavors]
         names = sorted({rule.name for rule in spec.admission_checks_strategy.admission_checks})
         known, checks = snapshot.all(ResourceFlavor), snapshot.all(AdmissionCheck)
-        off = {name for name, own in checks.items() if not own.status.condition("Active", "True")}
+        off = {
+            name for name, check in checks.items() if not check.status.condition("Active", "True")
+        }
         for reason, kind, wrong in (
             ("FlavorNotFound", ResourceFlavor, [name for name in flavors if name not in known]),
             ("AdmissionCheckNotFound", AdmissionCheck, [n for n in names if n not in checks]),
@@ -120,26 +132,26 @@ class KueueState:
 
     def _add(self, workload: KueueWorkload) -> Applicant:
         status = workload.status
-        own = Applicant(workload, _seconds(workload.metadata.creation_timestamp) or math.inf)
+        applicant = Applicant(workload, _seconds(workload.metadata.creation_timestamp) or math.inf)
         if evicted := status.condition("Evicted", "True"):
-            own.eviction = WorkloadEviction(evicted.reason, recorded=True)
+            applicant.eviction = WorkloadEviction(evicted.reason, recorded=True)
             strategy = self.settings.wait_for_pods_ready.requeuing_strategy
             if evicted.reason == "AdmissionCheck" or (
                 evicted.reason == "PodsReadyTimeout" and strategy.timestamp == "Eviction"
             ):
-                own.queued = _seconds(evicted.last_transition_time)
+                applicant.queued = _seconds(evicted.last_transition_time)
         reserved = status.condition("QuotaReserved", "True")
-        if not (reserved and self._keep_quota(own, _seconds(reserved.last_transition_time))):
+        if not (reserved and self._keep_quota(applicant, _seconds(reserved.last_transition_time))):
             waits = status.condition("Requeued", "False")
-            self._enqueue(own, waits.reason if waits else "")
-        return own
+            self._enqueue(applicant, waits.reason if waits else "")
+        return applicant
 
-    def _keep_quota(self, own: Applicant, since: float) -> bool:
+    def _keep_quota(self, applicant: Applicant, since: float) -> bool:
         """Count a Workload's recorded quota. Return False if a stopped queue takes it at once."""
-        workload, status = own.workload, own.workload.status
+        workload, status = applicant.workload, applicant.workload.status
         if status.admission is None:
             return False
-        queue = own.queue = self.queues.get(status.admission.cluster_queue)
+        queue = applicant.queue = self.queues.get(status.admission.cluster_queue)
         local = self.local_queue(workload)
         stops = {"LocalQueueStopped": local.spec.stop_policy} if local else {}
         if queue and stops.get("LocalQueueStopped") == NOT_STOPPED:
@@ -148,35 +160,40 @@ class KueueState:
             if any(policy != NOT_STOPPED for policy in stops.values()):
                 return False
             if any(check.state != "Ready" for check in status.admission_checks):
-                own.checks = tuple(check.name for check in status.admission_checks)
+                applicant.checks = tuple(check.name for check in status.admission_checks)
         reasons = [reason for reason, policy in stops.items() if policy == "HoldAndDrain"]
         for reason in reasons if workload.spec.active else ["Deactivated"]:
-            own.eviction = own.eviction or WorkloadEviction(reason)
-        own.held = tuple(held_quota(workload))
+            applicant.eviction = applicant.eviction or WorkloadEviction(reason)
+        applicant.held = tuple(held_quota(workload))
         if queue and workload.spec.active:
-            queue.hold(own, own.held, since)
+            queue.hold(applicant, applicant.held, since)
         return True
 
-    def _enqueue(self, own: Applicant, evicted_for: str) -> None:
+    def _enqueue(self, applicant: Applicant, evicted_for: str) -> None:
         """Put a Workload without quota into its ClusterQueue, unless something keeps it out."""
-        workload, local = own.workload, self.local_queue(own.workload)
+        workload, local = applicant.workload, self.local_queue(applicant.workload)
         pod_sets, counts = workload.spec.pod_sets, wanted_counts(workload)
-        own.demands = tuple(
+        applicant.demands = tuple(
             self._counter.demand(workload.namespace, p.template.spec) for p in pod_sets
         )
-        parts = [(p, counts[p.name], d) for p, d in zip(pod_sets, own.demands, strict=True)]
-        own.wanted = tuple(PodSetQuota(p.name, count, d.times(count)) for p, count, d in parts)
-        own.shape = own.priority, *((p.name, count, p.min_count, d.shape) for p, count, d in parts)
-        queue = own.queue = self.queues.get(local.spec.cluster_queue) if local else None
+        parts = [(p, counts[p.name], d) for p, d in zip(pod_sets, applicant.demands, strict=True)]
+        applicant.wanted = tuple(
+            PodSetQuota(p.name, count, d.times(count)) for p, count, d in parts
+        )
+        applicant.shape = (
+            applicant.priority,
+            *((p.name, count, p.min_count, d.shape) for p, count, d in parts),
+        )
+        queue = applicant.queue = self.queues.get(local.spec.cluster_queue) if local else None
         outside = _kept_outside(workload)
         requeue_at = _seconds(workload.status.requeue_state.requeue_at)
         backoff = requeue_at > self.now or evicted_for not in ("", *_REQUEUED_AFTER)
         blocker = self._queue_obstacle(workload, local, queue)
-        own.barred = blocker or outside or (Obstacle.BACKOFF if backoff else None)
+        applicant.barred = blocker or outside or (Obstacle.BACKOFF if backoff else None)
         if queue:
-            own.namespace_matches = self._admits_namespace(queue, workload.namespace)
+            applicant.namespace_matches = self._admits_namespace(queue, workload.namespace)
             if not outside and blocker is not Obstacle.LOCAL_QUEUE_STOPPED:
-                queue.enqueue(own)
+                queue.enqueue(applicant)
 
     def _queue_obstacle(
         self, workload: KueueWorkload, local: LocalQueue | None, queue: QueueState | None
@@ -211,8 +228,12 @@ class KueueState:
 
 def needs_labels(queue: QueueState) -> bool:
     """Return whether a queue's namespaceSelector reads more than the name of a namespace."""
-    own = queue.spec.namespace_selector
-    keys = {*own.match_labels, *(each.key for each in own.match_expressions)} if own else set()
+    selector = queue.spec.namespace_selector
+    keys = (
+        {*selector.match_labels, *(each.key for each in selector.match_expressions)}
+        if selector
+        else set()
+    )
     return bool(keys - {"kubernetes.io/metadata.name"})
 
 

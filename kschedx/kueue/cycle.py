@@ -27,7 +27,7 @@ _REFUSED: Final = (Obstacle.NAMESPACE, Obstacle.INVALID_RESOURCES)
 class QueueHead(NamedTuple):
     """The first Workload of a queue, with what the cycle proposes for it."""
 
-    own: Applicant
+    applicant: Applicant
     queue: QueueState
     choice: FlavorChoice
 
@@ -43,10 +43,12 @@ def settle(tree: CohortTree, now: float) -> None:
         heads = _heads(tree)
         while heads:
             tree.cycles += 1
-            if _AdmissionCycle(tree, now).run([_nominated(own, queue) for own, queue in heads]):
+            if _AdmissionCycle(tree, now).run(
+                [_nominated(applicant, queue) for applicant, queue in heads]
+            ):
                 seen.clear()
             heads = _heads(tree)
-            state = tuple(_state(own) for own, _ in heads)
+            state = tuple(_state(applicant) for applicant, _ in heads)
             if state in seen or len(seen) == MAX_IDLE_CYCLES:
                 break
             seen.add(state)
@@ -58,23 +60,25 @@ def settle(tree: CohortTree, now: float) -> None:
 
 
 def _heads(tree: CohortTree) -> list[tuple[Applicant, QueueState]]:
-    return [(own, queue) for queue in tree.queues if (own := queue.head())]
+    return [(head, queue) for queue in tree.queues if (head := queue.head())]
 
 
-def _state(own: Applicant) -> Hashable:
+def _state(applicant: Applicant) -> Hashable:
     """Return what a cycle without progress can change: a head's next flavors, and its status."""
-    tried = own.last_try
+    tried = applicant.last_try
     status = tried and (tried.obstacle, *(pod_set.misfits for pod_set in tried.pod_sets))
-    return own, status, *own.starts.items()
+    return applicant, status, *applicant.starts.items()
 
 
-def _nominated(own: Applicant, queue: QueueState) -> QueueHead:
-    cycle, generation = own.tried_at
+def _nominated(applicant: Applicant, queue: QueueState) -> QueueHead:
+    cycle, generation = applicant.tried_at
     if queue.tree.cycles > cycle + 1 and queue.generation > generation:
-        own.starts = {}  # it missed a cycle and its queue has changed: lastAssignmentOutdated
-    own.tried_at = queue.tree.cycles, queue.generation
-    search = partial(nominate, own, queue, own.starts)
-    return QueueHead(own, queue, queue.tree.remember((own, *own.starts.items()), search))
+        applicant.starts = {}  # it missed a cycle and its queue has changed: lastAssignmentOutdated
+    applicant.tried_at = queue.tree.cycles, queue.generation
+    search = partial(nominate, applicant, queue, applicant.starts)
+    return QueueHead(
+        applicant, queue, queue.tree.remember((applicant, *applicant.starts.items()), search)
+    )
 
 
 class _AdmissionCycle:
@@ -91,7 +95,9 @@ class _AdmissionCycle:
         decided = [(head, head.choice.result.obstacle) for head in heads if _is_refused(head)]
         tried = [head for head in heads if not _is_refused(head)]
         if self.tree.settings.fair_sharing is None:
-            order = iter(sorted(tried, key=lambda head: (head.choice.level, head.own.order())))
+            order = iter(
+                sorted(tried, key=lambda head: (head.choice.level, head.applicant.order()))
+            )
         else:
             members = members_above(head.queue for head in tried)
             order = _fair_order(self.tree.root, members, {head.queue: head for head in tried})
@@ -100,9 +106,11 @@ class _AdmissionCycle:
             queue.add(usage, -1)
         return sum(self._apply(*head, obstacle) for head, obstacle in decided) > 0
 
-    def _decide(self, own: Applicant, queue: QueueState, choice: FlavorChoice) -> Obstacle | None:
+    def _decide(
+        self, applicant: Applicant, queue: QueueState, choice: FlavorChoice
+    ) -> Obstacle | None:
         obstacle, usage = choice.result.obstacle, choice.usage
-        own.behind = ""
+        applicant.behind = ""
         if obstacle is Obstacle.NO_FLAVOR:
             return obstacle
         if obstacle is Obstacle.NO_VICTIMS:
@@ -112,45 +120,51 @@ class _AdmissionCycle:
         else:
             for target in choice.targets:
                 if target.victim in self.preemptors:
-                    own.behind = self.preemptors[target.victim]
+                    applicant.behind = self.preemptors[target.victim]
                     return Obstacle.VICTIMS_TAKEN
             if short := _short(queue, usage, choice.targets) and _short(
                 queue, usage, (*self.targets, *choice.targets)
             ):
                 rivals = (other for other, _, taken in self.claims if any(map(taken.get, short)))
-                own.behind = next((other.key for other in rivals), "")
+                applicant.behind = next((other.key for other in rivals), "")
                 return Obstacle.QUOTA_TAKEN
             self.targets += choice.targets
-            self.preemptors |= {target.victim: own.key for target in choice.targets}
+            self.preemptors |= {target.victim: applicant.key for target in choice.targets}
         queue.add(usage)
-        self.claims.append((own, queue, usage))
+        self.claims.append((applicant, queue, usage))
         return obstacle
 
     def _apply(
-        self, own: Applicant, queue: QueueState, choice: FlavorChoice, obstacle: Obstacle | None
+        self,
+        applicant: Applicant,
+        queue: QueueState,
+        choice: FlavorChoice,
+        obstacle: Obstacle | None,
     ) -> bool:
         result = choice.result
-        own.last_try = result if obstacle is result.obstacle else replace(result, obstacle=obstacle)
-        own.starts = {} if obstacle in (None, Obstacle.PREEMPTING) else choice.starts
+        applicant.last_try = (
+            result if obstacle is result.obstacle else replace(result, obstacle=obstacle)
+        )
+        applicant.starts = {} if obstacle in (None, Obstacle.PREEMPTING) else choice.starts
         if obstacle is None:
-            queue.dequeue(own)
-            own.eviction, own.queued = None, own.created
-            own.checks = queue.checks_for(result.pod_sets)
-            queue.hold(own, result.pod_sets, self.now)
+            queue.dequeue(applicant)
+            applicant.eviction, applicant.queued = None, applicant.created
+            applicant.checks = queue.checks_for(result.pod_sets)
+            queue.hold(applicant, result.pod_sets, self.now)
             self.tree.reconciles |= queue.nested
             return True
         if obstacle is Obstacle.PREEMPTING:
-            queue.preemptor = None if queue.strict else own
+            queue.preemptor = None if queue.strict else applicant
             fresh = [target for target in choice.targets if target.victim.eviction is None]
             for victim, holder, reason in fresh:
-                victim.eviction = WorkloadEviction("Preempted", by=own.key, preemption=reason)
-                own.victims[victim.key] = victim.workload
+                victim.eviction = WorkloadEviction("Preempted", by=applicant.key, preemption=reason)
+                applicant.victims[victim.key] = victim.workload
                 holder.changed()
             return bool(fresh)
         if obstacle is Obstacle.NAMESPACE or (
-            not queue.strict and not own.starts and obstacle in (*_UNFIT, *_REFUSED)
+            not queue.strict and not applicant.starts and obstacle in (*_UNFIT, *_REFUSED)
         ):
-            queue.park(own, with_twins=obstacle in _UNFIT)
+            queue.park(applicant, with_twins=obstacle in _UNFIT)
             return True
         return False
 
@@ -160,7 +174,7 @@ def _is_refused(head: QueueHead) -> bool:
 
 
 def _short(queue: QueueState, usage: Usage, gone: Sequence[Target]) -> list[Slot]:
-    with without([own for own in gone if not usage.keys().isdisjoint(own.victim.usage)]):
+    with without([target for target in gone if not usage.keys().isdisjoint(target.victim.usage)]):
         return [slot for slot, value in usage.items() if value and value > queue.free(slot)]
 
 
@@ -193,7 +207,7 @@ def _fair_order(
             usage = head.choice.usage
             head.queue.add(usage)
             borrows = child.borrows(slot for slot in usage if usage[slot] and slot in child.total)
-            heapq.heappush(ranked, ((borrows, child.share(), head.own.order()), child, head))
+            heapq.heappush(ranked, ((borrows, child.share(), head.applicant.order()), child, head))
             head.queue.add(usage, -1)
 
     for child in branches:

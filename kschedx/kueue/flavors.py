@@ -60,22 +60,24 @@ class FlavorChoice(Record):
     targets: tuple[Target, ...] = ()
 
 
-def nominate(own: Applicant, queue: QueueState, starts: Starts) -> FlavorChoice:
+def nominate(applicant: Applicant, queue: QueueState, starts: Starts) -> FlavorChoice:
     """Find flavors, and victims if quota is short, without changing anything."""
-    if not own.namespace_matches:
+    if not applicant.namespace_matches:
         return FlavorChoice(AdmissionTry(Obstacle.NAMESPACE))
-    if invalid := [replace(i, pod_set=n) for n, d in enumerate(own.demands) for i in d.invalid]:
+    if invalid := [
+        replace(i, pod_set=n) for n, d in enumerate(applicant.demands) for i in d.invalid
+    ]:
         first = [problem for problem in invalid if problem.bound == "limits"] or invalid
         return FlavorChoice(AdmissionTry(Obstacle.INVALID_RESOURCES, invalid=tuple(first)))
-    search = _FlavorSearch(own, queue, starts)
-    whole = search.assign([wanted.count for wanted in own.wanted])
-    pod_sets = own.workload.spec.pod_sets
+    search = _FlavorSearch(applicant, queue, starts)
+    whole = search.assign([wanted.count for wanted in applicant.wanted])
+    pod_sets = applicant.workload.spec.pod_sets
     spare = [0 if p.min_count is None else max(0, p.count - p.min_count) for p in pod_sets]
     if _works(whole) or not (steps := sum(spare)):
         return whole
 
     def reduced(step: int) -> FlavorChoice:
-        counts = zip(pod_sets, spare, own.wanted, strict=True)
+        counts = zip(pod_sets, spare, applicant.wanted, strict=True)
         return search.assign([w.count and p.count - s * step // steps for p, s, w in counts])
 
     step = bisect_left(range(steps + 1), 1, key=lambda step: int(_works(reduced(step))))
@@ -87,8 +89,8 @@ def _works(choice: FlavorChoice) -> bool:
 
 
 class _FlavorSearch:
-    def __init__(self, own: Applicant, queue: QueueState, starts: Starts) -> None:
-        self.own, self.queue, self.starts = own, queue, starts
+    def __init__(self, applicant: Applicant, queue: QueueState, starts: Starts) -> None:
+        self.applicant, self.queue, self.starts = applicant, queue, starts
         self.settings, self.fungibility = queue.tree.settings, queue.spec.flavor_fungibility
         policy = queue.spec.preemption
         self.preempts_while_borrowing = policy.borrow_within_cohort.policy != NEVER or (
@@ -114,7 +116,7 @@ class _FlavorSearch:
             short = frozenset(slot for slot, (fit, _) in grades if fit < QuotaFit.FITS)
             # Kueue leaves the number of pods out of what the victims must make room for.
             needed = {slot: value for slot, value in usage.items() if value and slot[1] != PODS}
-            targets = find_targets(self.own, self.queue, needed, short)
+            targets = find_targets(self.applicant, self.queue, needed, short)
             obstacle = Obstacle.PREEMPTING if targets else Obstacle.NO_VICTIMS
         result = AdmissionTry(obstacle, tuple(pod_sets), tuple(t.victim.workload for t in targets))
         return FlavorChoice(result, usage, level, starts, targets)
@@ -128,8 +130,8 @@ class _FlavorSearch:
         starts: dict[tuple[int, str], int],
     ) -> PodSetQuota:
         """Choose a flavor in each resource group. On success, extend `grades` and `starts`."""
-        name, groups = self.own.wanted[index].name, self.queue.groups
-        requests = self.own.demands[index].times(count)
+        name, groups = self.applicant.wanted[index].name, self.queue.groups
+        requests = self.applicant.demands[index].times(count)
         if PODS in groups:
             requests[PODS] = count
         ignores = self.settings.resources.quota_check_strategy == "IgnoreUndeclared"
@@ -166,7 +168,7 @@ class _FlavorSearch:
         for place in range(self.starts.get((index, resource), 0), len(group.flavors)):
             flavor = group.flavors[place].name
             spec = self.queue.tree.flavors.get(flavor)
-            if spec and (mismatch := _mismatch(flavor, spec, self.own.demands[index].spec)):
+            if spec and (mismatch := _mismatch(flavor, spec, self.applicant.demands[index].spec)):
                 misfits.append(mismatch)
                 continue
             grades = self._grade(flavor, asked, earlier, misfits)
@@ -212,7 +214,9 @@ class _FlavorSearch:
         for slot, (value, level) in short.items():
             # Beside such a resource, victims for one of no higher level would change nothing.
             only = frozenset((slot,))
-            targets = find_targets(self.own, queue, {slot: value}, only) if level > hopeless else ()
+            targets = (
+                find_targets(self.applicant, queue, {slot: value}, only) if level > hopeless else ()
+            )
             if not targets:
                 grades[slot[1]], hopeless = (QuotaFit.NO_VICTIMS, level), max(level, hopeless)
                 continue
@@ -248,7 +252,9 @@ def _mismatch(name: str, flavor: ResourceFlavorSpec, pod: PodSpec) -> Misfit | N
     if not required or not required.node_selector_terms:
         return None
     for term in required.node_selector_terms:
-        known = tuple(own for own in term.match_expressions if own.key in labels)
+        known = tuple(
+            requirement for requirement in term.match_expressions if requirement.key in labels
+        )
         if not known or NodeTerm(NodeSelectorTerm(match_expressions=known)).matches("", labels):
             return None
     return FlavorLabels(name)

@@ -49,16 +49,16 @@ def without(targets: Sequence[Target]) -> Iterator[None]:
 
 
 def find_targets(
-    own: Applicant, queue: QueueState, needed: Usage, short: frozenset[Slot]
+    applicant: Applicant, queue: QueueState, needed: Usage, short: frozenset[Slot]
 ) -> tuple[Target, ...]:
     """Return the evictions that make room for `needed`, or none. Victims must use `short`."""
     policy, tree = queue.spec.preemption, queue.tree
     if policy.within_cluster_queue == policy.reclaim_within_cohort == NEVER:
         return ()
-    age = own.queued if policy.within_cluster_queue == _NEWER else 0
+    age = applicant.queued if policy.within_cluster_queue == _NEWER else 0
     search = _Classical if tree.settings.fair_sharing is None else _Fair
-    key = queue, own.priority, age, short, *needed.items()
-    return tree.remember(key, lambda: search(own, queue, needed, short).run())
+    key = queue, applicant.priority, age, short, *needed.items()
+    return tree.remember(key, lambda: search(applicant, queue, needed, short).run())
 
 
 def _borrowers(
@@ -76,7 +76,7 @@ def _borrowers(
         ]
 
     def in_order() -> list[tuple[Applicant, QueueState]]:
-        holders = ((own, queue) for queue in tree.queues for own in queue.holders)
+        holders = ((applicant, queue) for queue in tree.queues for applicant in queue.holders)
         return sorted(holders, key=lambda pair: pair[0].victim_order())
 
     return tree.remember(("borrowers", short, below), collect)
@@ -84,20 +84,24 @@ def _borrowers(
 
 class _VictimSearch:
     def __init__(
-        self, own: Applicant, queue: QueueState, needed: Usage, short: frozenset[Slot]
+        self, applicant: Applicant, queue: QueueState, needed: Usage, short: frozenset[Slot]
     ) -> None:
-        self.own, self.queue, self.needed, self.short = own, queue, needed, short
+        self.applicant, self.queue, self.needed, self.short = applicant, queue, needed, short
         self.policy = queue.spec.preemption
         self.below = {"Any": math.inf, NEVER: -math.inf}.get(
-            self.policy.reclaim_within_cohort, own.priority
+            self.policy.reclaim_within_cohort, applicant.priority
         )
         """The priority below which Workloads of other queues may be evicted."""
         within = self.policy.within_cluster_queue
         candidates = [
             other
             for other in (queue.holders if within != NEVER else ())
-            if other.priority < own.priority
-            or (within == _NEWER and other.priority == own.priority and own.queued < other.queued)
+            if other.priority < applicant.priority
+            or (
+                within == _NEWER
+                and other.priority == applicant.priority
+                and applicant.queued < other.queued
+            )
             if not short.isdisjoint(other.usage)
         ]
         self.mates = sorted(candidates, key=Applicant.victim_order)
@@ -163,7 +167,9 @@ class _Classical(_VictimSearch):
             elif not any(self._from_others(self.others, entitled=True)):
                 reclaims = any(self._from_others(self.others, entitled=False))
                 tries = (False, True) if reclaims else (True,)
-        for borrowing in (own for own in tries if self.within_reach(borrowing=own)):
+        for borrowing in (
+            may_borrow for may_borrow in tries if self.within_reach(borrowing=may_borrow)
+        ):
             for target in self._candidates(borrowing=borrowing):
                 self.take(target)
                 if self.fits(borrowing=borrowing):
@@ -197,7 +203,7 @@ class _Classical(_VictimSearch):
         policy, below = self.policy.borrow_within_cohort, -math.inf
         if not entitled and policy.policy != NEVER:
             threshold = policy.max_priority_threshold
-            below = min(self.own.priority, math.inf if threshold is None else threshold + 1)
+            below = min(self.applicant.priority, math.inf if threshold is None else threshold + 1)
         for other, queue in others:
             if borrowing and other.priority >= below:
                 return  # they are sorted by priority
@@ -279,9 +285,9 @@ class _Fair(_VictimSearch):
         An eviction changes the shares of its own branch only, so the others keep their rank.
         """
         path = self.queue.path
-        mine = next((own for own in path if own.parent is node), None)
+        mine = next((step for step in path if step.parent is node), None)
         queues = (self.queue, *(target.queue for target in self.taken)) if node.children else ()
-        moved = {own for queue in queues for own in queue.path if own.parent is node}
+        moved = {step for queue in queues for step in queue.path if step.parent is node}
         ranked = [rank for rank in self.ranks.get(node, ()) if rank[-1] not in moved]
         for child in moved:
             insort(ranked, _rank(child, left, self.queue))

@@ -87,16 +87,16 @@ class QueueState(QuotaNode):
         """Whether its cohort has a parent. Any change of its usage then wakes the whole tree."""
         return self.parent is not None and self.parent.parent is not None
 
-    def enqueue(self, own: Applicant) -> None:
-        insort(self.line, own, key=Applicant.order)
-        self._twins.setdefault(own.shape, []).append(own)
-        own.twin, self._first = self._unfit.get(own.shape, ""), 0
-        own.parked = bool(own.barred or own.twin)
+    def enqueue(self, applicant: Applicant) -> None:
+        insort(self.line, applicant, key=Applicant.order)
+        self._twins.setdefault(applicant.shape, []).append(applicant)
+        applicant.twin, self._first = self._unfit.get(applicant.shape, ""), 0
+        applicant.parked = bool(applicant.barred or applicant.twin)
 
-    def dequeue(self, own: Applicant) -> None:
-        self.line.remove(own)
-        self._twins[own.shape].remove(own)
-        if self.preemptor is own:
+    def dequeue(self, applicant: Applicant) -> None:
+        self.line.remove(applicant)
+        self._twins[applicant.shape].remove(applicant)
+        if self.preemptor is applicant:
             self.preemptor = None
 
     def head(self) -> Applicant | None:
@@ -106,34 +106,36 @@ class QueueState(QuotaNode):
             self._first += 1
         return self.line[self._first] if self._first < len(self.line) else None
 
-    def park(self, own: Applicant, *, with_twins: bool) -> None:
+    def park(self, applicant: Applicant, *, with_twins: bool) -> None:
         """Set a Workload aside until quota is given back."""
-        own.parked = True
+        applicant.parked = True
         if with_twins:
-            self._unfit[own.shape] = own.key
-            for twin in self._twins[own.shape]:
+            self._unfit[applicant.shape] = applicant.key
+            for twin in self._twins[applicant.shape]:
                 if not twin.parked:
-                    twin.parked, twin.twin = True, own.key
+                    twin.parked, twin.twin = True, applicant.key
 
     def wake(self) -> bool:
         """Bring parked Workloads back, and return whether there were any."""
         woken = [
-            own for own in self.line if own.parked and own.namespace_matches and not own.barred
+            applicant
+            for applicant in self.line
+            if applicant.parked and applicant.namespace_matches and not applicant.barred
         ]
-        for own in woken:
-            own.parked, own.twin = False, ""
+        for entry in woken:
+            entry.parked, entry.twin = False, ""
         self._unfit, self._first = {}, 0
         return bool(woken)
 
-    def hold(self, own: Applicant, pod_sets: tuple[PodSetQuota, ...], since: float) -> None:
-        own.held, own.usage, own.reserved_at = pod_sets, usage_of(pod_sets), since
-        self.holders.append(own)
-        self.add(own.usage)
+    def hold(self, applicant: Applicant, pod_sets: tuple[PodSetQuota, ...], since: float) -> None:
+        applicant.held, applicant.usage, applicant.reserved_at = pod_sets, usage_of(pod_sets), since
+        self.holders.append(applicant)
+        self.add(applicant.usage)
         self.changed()
 
-    def release(self, own: Applicant) -> None:
-        self.holders.remove(own)
-        self.add(own.usage, -1)
+    def release(self, applicant: Applicant) -> None:
+        self.holders.remove(applicant)
+        self.add(applicant.usage, -1)
         self.changed()
 
     def changed(self) -> None:
@@ -141,7 +143,7 @@ class QueueState(QuotaNode):
         self.tree.changed()
 
     def checks_for(self, pod_sets: Iterable[PodSetQuota]) -> tuple[str, ...]:
-        flavors = {flavor for own in pod_sets for flavor in own.flavors.values()}
+        flavors = {flavor for quota in pod_sets for flavor in quota.flavors.values()}
         rules = self.spec.admission_checks_strategy.admission_checks
         return tuple(sorted({r.name for r in rules if flavors & set(r.on_flavors or flavors)}))
 
@@ -178,8 +180,8 @@ class CohortTree:
 def usage_of(pod_sets: Iterable[PodSetQuota]) -> dict[Slot, int]:
     """Sum the requests of pod sets by flavor and resource."""
     usage: dict[Slot, int] = {}
-    for own in pod_sets:
-        for resource, flavor in own.flavors.items():
+    for quota in pod_sets:
+        for resource, flavor in quota.flavors.items():
             slot = slot_of(flavor, resource)
-            usage[slot] = usage.get(slot, 0) + own.requests.get(resource, 0)
+            usage[slot] = usage.get(slot, 0) + quota.requests.get(resource, 0)
     return usage

@@ -37,15 +37,17 @@ class QuotaNode:
         self.borrowing_limit: dict[Slot, int] = {}
         self.lending_limit: dict[Slot, int] = {}
         for flavor in (flavor for group in spec.resource_groups for flavor in group.flavors):
-            for own in flavor.resources:
-                to_units = milli if own.name == CPU else whole  # no overflow: 1E means unlimited
+            for resource in flavor.resources:
+                to_units = (
+                    milli if resource.name == CPU else whole
+                )  # no overflow: 1E means unlimited
                 for amounts, quantity in (
-                    (self.nominal, own.nominal_quota),
-                    (self.borrowing_limit, own.borrowing_limit),
-                    (self.lending_limit, own.lending_limit),
+                    (self.nominal, resource.nominal_quota),
+                    (self.borrowing_limit, resource.borrowing_limit),
+                    (self.lending_limit, resource.lending_limit),
                 ):
                     if quantity is not None:
-                        amounts[slot_of(flavor.name, own.name)] = to_units(quantity)
+                        amounts[slot_of(flavor.name, resource.name)] = to_units(quantity)
         self.total: dict[Slot, int] = dict(self.nominal)
         self.kept: dict[Slot, int] = {}
         """The part of `total` that a lendingLimit keeps from the parent."""
@@ -77,8 +79,8 @@ class QuotaNode:
             if node.kept:  # the parent counts only the use beyond what is kept
                 kept, changes = node.kept, usage.items()
                 usage = {
-                    slot: sign * (max(used[slot], own) - max(used[slot] - sign * value, own))
-                    if (own := kept.get(slot))
+                    slot: sign * (max(used[slot], amount) - max(used[slot] - sign * value, amount))
+                    if (amount := kept.get(slot))
                     else value
                     for slot, value in changes
                 }

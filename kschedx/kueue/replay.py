@@ -50,22 +50,27 @@ _MAX_SHARE: Final = 2**63 - 1
 def replay_admission(snapshot: Snapshot) -> AdmissionReplay:
     """Replay Kueue on all Workloads of a snapshot. A what-if is a replay of a changed snapshot."""
     stated = kueue_settings(snapshot)
-    fair = any(own.status.fair_sharing is not None for own in snapshot.all(ClusterQueue).values())
+    fair = any(
+        queue.status.fair_sharing is not None for queue in snapshot.all(ClusterQueue).values()
+    )
     settings = stated or KueueSettings(fair_sharing=FairSharingSettings() if fair else None)
     state = KueueState(snapshot, settings)
     gaps = GapFinder(state, has_settings=stated is not None)
     first = _run_round(state, gaps)
 
     def try_now(key: str) -> AdmissionTry | None:
-        own = state.applicants.get(key)
-        if own is None or own.queue is None or own.held is not None:
+        applicant = state.applicants.get(key)
+        if applicant is None or applicant.queue is None or applicant.held is not None:
             return None
-        return nominate(own, own.queue, {}).result
+        return nominate(applicant, applicant.queue, {}).result
 
     @cache
     def later(most: int) -> tuple[AdmissionRound, ...]:
         rounds: list[AdmissionRound] = []
-        if any(own.eviction and own.held is not None for own in state.applicants.values()):
+        if any(
+            applicant.eviction and applicant.held is not None
+            for applicant in state.applicants.values()
+        ):
             again = KueueState(snapshot, settings)  # `try_now` still needs the first state
             again.settle()
             while len(rounds) < most and again.release_evicted():
@@ -76,14 +81,14 @@ def replay_admission(snapshot: Snapshot) -> AdmissionReplay:
 
 
 def _run_round(state: KueueState, gaps: GapFinder) -> AdmissionRound:
-    had_quota = {key for key, own in state.applicants.items() if own.held is not None}
+    had_quota = {key for key, applicant in state.applicants.items() if applicant.held is not None}
     state.settle()
     lent = dict(pair for root in state.trees for pair in _lent(root, {}))
     queues = {name: _standing(queue, lent[queue], gaps) for name, queue in state.queues.items()}
     places = {key: n for queue in queues.values() for n, key in enumerate(queue.waiting, 1)}
     workloads = {
-        key: _verdict(own, state, gaps, places.get(key), had_quota=key in had_quota)
-        for key, own in state.applicants.items()
+        key: _verdict(applicant, state, gaps, places.get(key), had_quota=key in had_quota)
+        for key, applicant in state.applicants.items()
     }
     return AdmissionRound(workloads, queues)
 
@@ -91,57 +96,57 @@ def _run_round(state: KueueState, gaps: GapFinder) -> AdmissionRound:
 def _standing(queue: QueueState, lent: Usage, gaps: GapFinder) -> QueueStanding:
     without_weight, share = queue.share()
     rounded = _MAX_SHARE if without_weight else math.ceil(share)
-    line = sorted(queue.line, key=lambda own: own is not queue.preemptor)
+    line = sorted(queue.line, key=lambda applicant: applicant is not queue.preemptor)
     return QueueStanding(
         cohorts=tuple(above.name for above in queue.path[1:]),
         quotas=tuple(_accounts(queue, lent)),
         weighted_share=None if queue.tree.settings.fair_sharing is None else rounded,
-        waiting=tuple(own.key for own in line),
+        waiting=tuple(applicant.key for applicant in line),
         inactive=queue.inactive,
         not_checked=gaps.of_queues[queue.name],
     )
 
 
 def _verdict(
-    own: Applicant, state: KueueState, gaps: GapFinder, place: int | None, *, had_quota: bool
+    applicant: Applicant, state: KueueState, gaps: GapFinder, place: int | None, *, had_quota: bool
 ) -> WorkloadVerdict:
-    obstacle, behind, victims = None, "", own.victims
-    standing = AdmissionState.RESERVED if own.checks else AdmissionState.ADMITTED
-    local, admission = state.local_queue(own.workload), own.workload.status.admission
+    obstacle, behind, victims = None, "", applicant.victims
+    standing = AdmissionState.RESERVED if applicant.checks else AdmissionState.ADMITTED
+    local, admission = state.local_queue(applicant.workload), applicant.workload.status.admission
     named = local.spec.cluster_queue if local else ""
-    if own.held is None:
-        standing, (obstacle, behind) = AdmissionState.WAITING, _obstacle(own)
-        if obstacle is Obstacle.PREEMPTING and own.last_try:
-            victims = {victim.key: victim for victim in own.last_try.victims} | victims
+    if applicant.held is None:
+        standing, (obstacle, behind) = AdmissionState.WAITING, _obstacle(applicant)
+        if obstacle is Obstacle.PREEMPTING and applicant.last_try:
+            victims = {victim.key: victim for victim in applicant.last_try.victims} | victims
     elif admission:
         named = admission.cluster_queue
     return WorkloadVerdict(
-        workload=own.workload,
+        workload=applicant.workload,
         state=standing,
         had_quota=had_quota,
-        cluster_queue=own.queue.name if own.queue else named,
-        pod_sets=own.wanted if own.held is None else own.held,
+        cluster_queue=applicant.queue.name if applicant.queue else named,
+        pod_sets=applicant.wanted if applicant.held is None else applicant.held,
         obstacle=obstacle,
-        last_try=own.last_try,
+        last_try=applicant.last_try,
         place=place,
         behind=behind,
         victims=tuple(victims.values()),
-        eviction=own.eviction,
-        checks=own.checks,
-        not_checked=gaps.of_workload(own, had_quota=had_quota),
+        eviction=applicant.eviction,
+        checks=applicant.checks,
+        not_checked=gaps.of_workload(applicant, had_quota=had_quota),
     )
 
 
-def _obstacle(own: Applicant) -> tuple[Obstacle | None, str]:
+def _obstacle(applicant: Applicant) -> tuple[Obstacle | None, str]:
     """Return what keeps a Workload waiting, and the key of the Workload that it waits behind."""
-    if own.barred or own.queue is None:
-        return own.barred, ""
-    if own.twin:
-        return Obstacle.TWIN, own.twin
-    head = own.queue.head()
-    if not own.parked and head is not None and head is not own:
+    if applicant.barred or applicant.queue is None:
+        return applicant.barred, ""
+    if applicant.twin:
+        return Obstacle.TWIN, applicant.twin
+    head = applicant.queue.head()
+    if not applicant.parked and head is not None and head is not applicant:
         return Obstacle.BEHIND_HEAD, head.key
-    return own.last_try.obstacle if own.last_try else None, own.behind
+    return applicant.last_try.obstacle if applicant.last_try else None, applicant.behind
 
 
 def _accounts(node: QueueState, lent: Usage) -> Iterator[QuotaAccount]:
@@ -155,23 +160,27 @@ def _accounts(node: QueueState, lent: Usage) -> Iterator[QuotaAccount]:
             lent=lent.get(slot, 0),
             borrowing_limit=node.borrowing_limit.get(slot),
             lending_limit=node.lending_limit.get(slot),
-            holders={own.key: own.usage[slot] for own in node.holders if own.usage.get(slot)},
+            holders={
+                applicant.key: applicant.usage[slot]
+                for applicant in node.holders
+                if applicant.usage.get(slot)
+            },
         )
 
 
-def _lent(node: QuotaNode, own: Usage) -> Iterator[tuple[QuotaNode, Usage]]:
+def _lent(node: QuotaNode, usage: Usage) -> Iterator[tuple[QuotaNode, Usage]]:
     """Yield a node that lends `own`, and all nodes below it, each with what it lends.
 
     What members borrow comes first from the cohort's own quota, then from the idle quota of the
     other members, in proportion.
     """
-    yield node, own
+    yield node, usage
     parts: dict[QuotaNode, dict[Slot, int]] = {child: {} for child in node.children}
     for slot in node.total if parts else ():
         spare = {c: c.total.get(slot, 0) - max(c.used[slot], c.kept.get(slot, 0)) for c in parts}
         idle = sum(value for value in spare.values() if value > 0)
         borrowed = idle - sum(spare.values())
-        rest = min(idle, max(0, borrowed + own.get(slot, 0) - node.nominal.get(slot, 0)))
+        rest = min(idle, max(0, borrowed + usage.get(slot, 0) - node.nominal.get(slot, 0)))
         for child, value in spare.items():
             if value > 0:
                 parts[child][slot] = part = rest * value // idle
@@ -196,12 +205,16 @@ class GapFinder:
         if not self._snapshot.read(KueueWorkload):
             everywhere.append(UncheckedPart(KueueGap.UNREAD_KIND, "Workload"))
         if ready.enable and ready.block_admission:
-            starting = (own.key for own in state.applicants.values() if _is_starting(own))
+            starting = (
+                applicant.key for applicant in state.applicants.values() if _is_starting(applicant)
+            )
             first = next(starting, "")
             everywhere.append(UncheckedPart(KueueGap.BLOCK_ADMISSION, first, decisive=bool(first)))
         # Finished Workloads count, because a queue's status may be a moment older than they are.
-        admissions = (own.status.admission for own in self._snapshot.all(KueueWorkload).values())
-        read = Counter(own.cluster_queue for own in admissions if own)
+        admissions = (
+            workload.status.admission for workload in self._snapshot.all(KueueWorkload).values()
+        )
+        read = Counter(admission.cluster_queue for admission in admissions if admission)
         in_tree: dict[CohortTree, list[UncheckedPart]] = {tree: [] for tree in state.trees.values()}
         whole = self._snapshot.complete and self._snapshot.read(KueueWorkload)
         for name, queue in state.queues.items():
@@ -238,39 +251,43 @@ class GapFinder:
                 decisive = kind is not Cohort or kind.kind_name in snapshot.unread
                 yield UncheckedPart(KueueGap.UNREAD_KIND, kind.kind_name, decisive)
 
-    def of_workload(self, own: Applicant, *, had_quota: bool) -> tuple[UncheckedPart, ...]:
-        found = [UncheckedPart(KueueGap.ADMISSION_CHECK, n, decisive=False) for n in own.checks]
+    def of_workload(self, applicant: Applicant, *, had_quota: bool) -> tuple[UncheckedPart, ...]:
+        found = [
+            UncheckedPart(KueueGap.ADMISSION_CHECK, n, decisive=False) for n in applicant.checks
+        ]
         ready = self._state.settings.wait_for_pods_ready
-        if ready.enable and (_is_starting(own) or own.barred is Obstacle.BACKOFF):
+        if ready.enable and (_is_starting(applicant) or applicant.barred is Obstacle.BACKOFF):
             found.append(UncheckedPart(KueueGap.PODS_READY_TIMEOUT, ready.timeout, decisive=False))
         if not had_quota:
-            found += self._of_waiting(own)
-            of_queue = self.of_queues[own.queue.name] if own.queue else ()
+            found += self._of_waiting(applicant)
+            of_queue = self.of_queues[applicant.queue.name] if applicant.queue else ()
             found += (part for part in of_queue if part.gap is not KueueGap.ADMISSION_CHECK)
         return tuple(found)
 
-    def _of_waiting(self, own: Applicant) -> Iterator[UncheckedPart]:
-        snapshot, workload = self._snapshot, own.workload
-        if own.barred is Obstacle.NOT_READ and own.queue is None:
+    def _of_waiting(self, applicant: Applicant) -> Iterator[UncheckedPart]:
+        snapshot, workload = self._snapshot, applicant.workload
+        if applicant.barred is Obstacle.NOT_READ and applicant.queue is None:
             kind = "ClusterQueue" if self._state.local_queue(workload) else "LocalQueue"
             yield UncheckedPart(KueueGap.UNREAD_KIND, kind)
-        if any(demand.spec.resource_claims for demand in own.demands):
-            yield UncheckedPart(KueueGap.DEVICE_CLAIMS, own.key)
+        if any(demand.spec.resource_claims for demand in applicant.demands):
+            yield UncheckedPart(KueueGap.DEVICE_CLAIMS, applicant.key)
         for pod_set in workload.spec.pod_sets:
             if pod_set.topology_request != TopologyRequest():
                 yield UncheckedPart(KueueGap.TOPOLOGY_REQUEST, pod_set.name)
         if workload.metadata.annotations.get(ELASTIC) == "true":
-            yield UncheckedPart(KueueGap.ELASTIC_JOB, own.key)
-        reads_labels = own.queue and needs_labels(own.queue)
+            yield UncheckedPart(KueueGap.ELASTIC_JOB, applicant.key)
+        reads_labels = applicant.queue and needs_labels(applicant.queue)
         if reads_labels and not snapshot.get(Namespace, workload.namespace):
             yield UncheckedPart(KueueGap.UNREAD_KIND, "Namespace")
         if not snapshot.read(LimitRange):
             yield UncheckedPart(KueueGap.UNREAD_KIND, "LimitRange", decisive=False)
-        if not snapshot.read(RuntimeClass) and any(d.spec.runtime_class_name for d in own.demands):
+        if not snapshot.read(RuntimeClass) and any(
+            d.spec.runtime_class_name for d in applicant.demands
+        ):
             yield UncheckedPart(KueueGap.UNREAD_KIND, "RuntimeClass", decisive=False)
 
 
-def _is_starting(own: Applicant) -> bool:
+def _is_starting(applicant: Applicant) -> bool:
     """Return whether a Workload is admitted, and its pods are not known to be ready."""
-    ready = own.workload.status.condition("PodsReady", "True")
-    return own.held is not None and not own.checks and not ready
+    ready = applicant.workload.status.condition("PodsReady", "True")
+    return applicant.held is not None and not applicant.checks and not ready

@@ -39,9 +39,9 @@ class RequestCounter:
         self._snapshot, self._settings = snapshot, settings
         self._known: dict[tuple[str, str], PodDemand] = {}
         self._ranges: dict[str, dict[str, LimitRangeItem]] = {}
-        for _, own in sorted(snapshot.all(LimitRange).items()):
-            by_type = self._ranges.setdefault(own.namespace, {})
-            for item in own.spec.limits:
+        for _, limit_range in sorted(snapshot.all(LimitRange).items()):
+            by_type = self._ranges.setdefault(limit_range.namespace, {})
+            for item in limit_range.spec.limits:
                 by_type[item.type] = _merged(by_type.get(item.type, item), item)
 
     def demand(self, namespace: str, spec: PodSpec) -> PodDemand:
@@ -56,11 +56,13 @@ class RequestCounter:
         return self._known[key]
 
     def _with_defaults(self, pod: Pod, ranges: Mapping[str, LimitRangeItem]) -> Pod:
-        def complete(own: ResourceRequirements, kind: str) -> ResourceRequirements:
+        def complete(resources: ResourceRequirements, kind: str) -> ResourceRequirements:
             item = ranges.get(kind) or LimitRangeItem()
-            limits = item.default | own.limits
+            limits = item.default | resources.limits
             return replace(
-                own, limits=limits, requests=limits | item.default_request | own.requests
+                resources,
+                limits=limits,
+                requests=limits | item.default_request | resources.requests,
             )
 
         runtime = self._snapshot.get(RuntimeClass, pod.spec.runtime_class_name or "")
@@ -69,7 +71,9 @@ class RequestCounter:
         if pod.spec.resources is not None:
             pod = pod.with_spec(resources=complete(pod.spec.resources, "Pod"))
         return pod.with_containers(
-            lambda own: replace(own, resources=complete(own.resources, "Container"))
+            lambda container: replace(
+                container, resources=complete(container.resources, "Container")
+            )
         )
 
     def _counted(self, total: Mapping[str, int]) -> dict[str, int]:
@@ -90,20 +94,25 @@ class RequestCounter:
 
 def wanted_counts(workload: KueueWorkload) -> dict[str, int]:
     """Return the number of pods of each pod set, less those that Kueue may reclaim."""
-    done = {own.name: own.count for own in workload.status.reclaimable_pods}
-    return {own.name: max(0, own.count - done.get(own.name, 0)) for own in workload.spec.pod_sets}
+    done = {pod.name: pod.count for pod in workload.status.reclaimable_pods}
+    return {
+        pod_set.name: max(0, pod_set.count - done.get(pod_set.name, 0))
+        for pod_set in workload.spec.pod_sets
+    }
 
 
 def held_quota(workload: KueueWorkload) -> Iterator[PodSetQuota]:
     """Yield the quota that a Workload's status records, less that of reclaimable pods."""
     wanted, admission = wanted_counts(workload), workload.status.admission
-    stated = {own.name: own.count for own in workload.spec.pod_sets}
-    for own in admission.pod_set_assignments if admission else ():
-        count = stated.get(own.name, 0) if own.count is None else own.count
-        held = {name: amount(name, quantity) for name, quantity in own.resource_usage.items()}
-        if (left := wanted.get(own.name, count)) < count:
+    stated = {pod_set.name: pod_set.count for pod_set in workload.spec.pod_sets}
+    for assignment in admission.pod_set_assignments if admission else ():
+        count = stated.get(assignment.name, 0) if assignment.count is None else assignment.count
+        held = {
+            name: amount(name, quantity) for name, quantity in assignment.resource_usage.items()
+        }
+        if (left := wanted.get(assignment.name, count)) < count:
             held, count = {name: value // count * left for name, value in held.items()}, left
-        yield PodSetQuota(own.name, count, held, own.flavors)
+        yield PodSetQuota(assignment.name, count, held, assignment.flavors)
 
 
 @cache
@@ -119,7 +128,7 @@ def _reduced(spec: PodSpec) -> PodSpec:
     """Return the spec without the images and volumes, in which most templates differ."""
 
     def reduced(containers: tuple[Container, ...]) -> tuple[Container, ...]:
-        return tuple(replace(own, image="") for own in containers)
+        return tuple(replace(container, image="") for container in containers)
 
     main, first = reduced(spec.containers), reduced(spec.init_containers)
     return replace(spec, containers=main, init_containers=first, volumes=())
@@ -141,12 +150,14 @@ def _above(amounts: ResourceList, bounds: ResourceList) -> set[str]:
 def _containers(spec: PodSpec) -> Iterator[tuple[str, ResourceRequirements]]:
     lists = {"initContainers": spec.init_containers, "containers": spec.containers}
     for field, listed in lists.items():
-        yield from ((f"{field}[{index}]", own.resources) for index, own in enumerate(listed))
+        yield from (
+            (f"{field}[{index}]", container.resources) for index, container in enumerate(listed)
+        )
 
 
 def _above_limits(spec: PodSpec) -> Iterator[InvalidResources]:
-    for field, own in (*_containers(spec), ("resources", spec.resources)):
-        if own is not None and (names := _above(own.requests, own.limits)):
+    for field, resources in (*_containers(spec), ("resources", spec.resources)):
+        if resources is not None and (names := _above(resources.requests, resources.limits)):
             yield InvalidResources(0, field, tuple(sorted(names)), "limits")
 
 
@@ -155,7 +166,8 @@ def _outside(
 ) -> Iterator[InvalidResources]:
     """Yield the violations of LimitRanges. No request may be above its limit."""
     parts = [
-        (f, own.requests | own.limits, own.requests, "Container") for f, own in _containers(spec)
+        (f, resources.requests | resources.limits, resources.requests, "Container")
+        for f, resources in _containers(spec)
     ]
     whole: ResourceList = {name: f"{value}m" for name, value in total.items()}
     for field, most, least, kind in (*parts, ("", whole, whole, "Pod")):
@@ -166,13 +178,13 @@ def _outside(
 
 
 def _shape(spec: PodSpec) -> str:
-    def amounts(own: ResourceList) -> list[tuple[str, str]]:
-        return sorted((name, canonical(quantity)) for name, quantity in own.items())
+    def amounts(quantities: ResourceList) -> list[tuple[str, str]]:
+        return sorted((name, canonical(quantity)) for name, quantity in quantities.items())
 
     return repr(
         (
             [
-                [(amounts(own.resources.requests), own.ports) for own in listed]
+                [(amounts(container.resources.requests), container.ports) for container in listed]
                 for listed in (spec.init_containers, spec.containers)
             ],
             sorted(spec.node_selector.items()),

@@ -1,7 +1,7 @@
 """A short form of reports for AI agents, written as a list of statements.
 
-Each statement has a code for its topic, such as "fix", and the kind of its evidence. Its `proof` is a JSON Pointer (RFC
-6901) to the supporting part of the `-o json` output.
+Each statement has a code for its topic, such as "fix", and the kind of its evidence. Its `proof` is
+a JSON Pointer (RFC 6901) to the supporting part of the `-o json` output.
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -79,7 +79,10 @@ class BriefStatement(Record):
     """One fact in the short answer for an AI agent, such as a cause or a fix."""
 
     code: str
-    """The topic of the statement, such as "fix" or "avoid". These codes are stable across releases."""
+    """The topic of the statement, such as "fix" or "avoid".
+
+    These codes are stable across releases.
+    """
     text: str
     proof: str
     """A JSON Pointer to the part of the report that supports the statement."""
@@ -283,7 +286,10 @@ def _of_queued(report: WhyReport) -> Iterator[BriefStatement]:
 
 def _of_rejected(report: WhyReport) -> Iterator[BriefStatement]:
     for index, group in enumerate(report.rejected):
-        text = f"{format_count(len(group.pods), 'Failed pod')} of {few_names(group.workloads)}: {group.message}"
+        text = (
+            f"{format_count(len(group.pods), 'Failed pod')} of {few_names(group.workloads)}: "
+            f"{group.message}"
+        )
         code = "rejected-leftovers" if group.leftover else "rejected-by-kubelet"
         yield BriefStatement(code, text, f"/rejected/{index}")
 

@@ -28,7 +28,10 @@ def render_kustomization(fix: Fix) -> str:
     if owner := next((s.owner for s in fix.steps if s.owner and not s.resource_patch), ""):
         raise KschedxError(
             "no-patch",
-            f"this fix has to be made in {printable(owner)}, and kschedx has no exact patch for that",
+            (
+                f"this fix has to be made in {printable(owner)}, "
+                "and kschedx has no exact patch for that"
+            ),
             hint="leave out -o yaml to see what to do",
         )
     patches = list(filter(None, map(_kustomize_patch, fix.steps)))
@@ -46,14 +49,14 @@ def render_kustomization(fix: Fix) -> str:
 
 
 def _kustomize_patch(step: Step) -> dict[str, Any] | None:
-    """Return the step as an item of `patches`; None if it changes no workload or custom resource."""
+    """Return the step as an item of `patches`; None unless it changes a workload or resource."""
     change: object
-    if (own := step.resource_patch) is not None:
-        group, kind, name, namespace = own.group, own.kind, own.name, own.namespace
-        change = own.change
-        if not isinstance(own.change, tuple):
+    if (patch := step.resource_patch) is not None:
+        group, kind, name, namespace = patch.group, patch.kind, patch.name, patch.namespace
+        change = patch.change
+        if not isinstance(patch.change, tuple):
             # With a target, kustomize needs a kind and a name in a merge patch, but no API version.
-            change = {"kind": kind, "metadata": {"name": name}, **own.change}
+            change = {"kind": kind, "metadata": {"name": name}, **patch.change}
     elif step.patch and step.target is not None and step.target.kind in WORKLOADS_BY_NAME:
         kind, _, group = step.target.kind.partition(".")
         name, namespace, change = step.target.name, step.target.namespace, step.patch

@@ -37,7 +37,7 @@ class DrainReport(SimulationReport, kw_only=True):
     """
     search: Search
     fixes: tuple[Fix, ...] = ()
-    """Fixes that let the drain complete, or give its evicted pods a node; the least effort first."""
+    """Fixes that let the drain complete, or give its evicted pods a node; least effort first."""
     avoid: tuple[Fix, ...] = ()
     """Fixes that would let the drain complete, but are harmful."""
     assumptions: tuple[str, ...] = ()
@@ -74,7 +74,7 @@ class DrainReport(SimulationReport, kw_only=True):
 
     @property
     def footer(self) -> str:
-        """The report's last line, which names the scheduler and says how many timings were simulated."""
+        """The report's last line, which names the scheduler and the number of simulated timings."""
         simulated = f"Simulated with {self.scheduler_name}, in {self.search.phrase}."
         if not self.operators:
             return simulated

@@ -15,7 +15,7 @@ class OverviewRow(Record):
     """One cause, and the pods that it keeps from running. One fix helps them all."""
 
     code: str
-    """The machine-readable code of the reason why the pods are Pending, rejected or never created."""
+    """The code of the reason why the pods are Pending, rejected or never created."""
     message: str
     pod_count: int
     """The number of these pods; 0 for a workload that is stuck although it lacks none."""
@@ -51,7 +51,7 @@ def overview_rows(
     rejected: Iterable[RejectedPods] = (),
     admissions: Iterable[AdmissionExplanation] = (),
 ) -> tuple[OverviewRow, ...]:
-    """Return one row for each cause: for Pending pods, faulty workloads, rejected pods and Kueue."""
+    """Return a row for each cause: for Pending pods, faulty workloads, rejected pods and Kueue."""
     rows: dict[Hashable, list[OverviewRow]] = {}
     for row in (
         *map(_of_pending, explanations),

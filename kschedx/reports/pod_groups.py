@@ -10,10 +10,10 @@ from kschedx.reports.report import Report
 
 
 class BatchReport(Report, kw_only=True):
-    """The base class of the reports on one scheduling cycle of a batch scheduler, such as Volcano."""
+    """Base class of the reports on one scheduling cycle of a batch scheduler, such as Volcano."""
 
     gaps: Hidden[tuple[str, ...]] = ()
-    """Warnings about what the replay assumes or does not simulate, if that could change the answer."""
+    """Warnings about what the replay assumes or does not simulate, if it could matter."""
 
     @property
     def footer(self) -> str:
@@ -42,7 +42,7 @@ class PodGroupReport(BatchReport, kw_only=True):
 
     @published
     def outlook(self) -> tuple[str, ...]:
-        """Sentences that say whether the PodGroup will start by waiting or by evicting other pods."""
+        """Sentences on whether the PodGroup will start by waiting or by evicting other pods."""
         return tuple(self.group.outlook())
 
     @published
@@ -88,9 +88,9 @@ class QueueReport(BatchReport, kw_only=True):
         running = self.queue.running
         runs = f"The queue runs {format_count(running, 'PodGroup') if running else 'no PodGroup'}"
         shares = [
-            (own.allocated / own.deserved, name, own.allocated, own.deserved)
-            for name, own in self.queue.resources.items()
-            if own.deserved
+            (resource.allocated / resource.deserved, name, resource.allocated, resource.deserved)
+            for name, resource in self.queue.resources.items()
+            if resource.deserved
         ]
         if not shares:
             return (f"{runs}.",)

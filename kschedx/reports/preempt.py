@@ -384,7 +384,7 @@ class PreemptReport(PodReport, kw_only=True):
             yield f"It would also preempt with {join_names(higher.higher_classes, 'or')}."
 
     def _choice(self) -> Iterator[str]:
-        """Yield sentences on why this node is chosen, and how the real scheduler's choice may differ."""
+        """Yield sentences on why this node is chosen, and how the real choice may differ."""
         best = self.candidates[0]
         if len(self.nominated) > 1:
             yield f"These nodes tie, and the list below is for {best.node}."

@@ -107,8 +107,8 @@ class ScoreReport(PodReport, kw_only=True):
         if self.sought is not None and not self.by_nomination:
             yield (
                 "Sample",
-                f"the scheduler stops after finding {format_count(self.sought, 'node')} that fit and "
-                f"scores only those ({self.sought_by}), so another node may win",
+                f"the scheduler stops after finding {format_count(self.sought, 'node')} that fit "
+                f"and scores only those ({self.sought_by}), so another node may win",
             )
         if self.unchecked_nodes:
             causes = "; ".join(cause.message for cause in self.unchecked)

@@ -64,7 +64,7 @@ class RolloutReport(SimulationReport, kw_only=True):
     controller_basis: Basis = Basis.SOURCE
     """How kschedx knows what the workload's controller does."""
     written_from_source: tuple[str, ...] = ()
-    """The features in use, such as "workloadRef", that were not compared with the real controller."""
+    """The features in use, such as "workloadRef", not compared with the real controller."""
     outcome: RolloutOutcome
     worst: RolloutRun
     """The simulation of the rollout in which events happen in the least favourable order."""
@@ -156,7 +156,10 @@ class RolloutReport(SimulationReport, kw_only=True):
         """The report's last line, which says what was simulated and how the controller is known."""
         simulated = f"Simulated with {self.scheduler_name}, in {self.search.phrase}."
         rest = join_names(self.written_from_source)
-        but = f", but {rest} {agree(len(self.written_from_source), 'was', 'were')} {Basis.SOURCE.phrase}"
+        but = (
+            f", but {rest} {agree(len(self.written_from_source), 'was', 'were')} "
+            f"{Basis.SOURCE.phrase}"
+        )
         return (
             f"{simulated} The controller was {self.controller_basis.phrase}{but if rest else ''}."
         )
@@ -274,7 +277,7 @@ class RolloutList(Report, kw_only=True):
     together: bool = False
     """Whether the workloads change at the same time. If not, each is restarted on its own."""
     warnings: tuple[str, ...] = ()
-    """Warnings about the rollouts' side effects, and about limits of the simulation that may matter."""
+    """Warnings about the rollouts' side effects, and about relevant limits of the simulation."""
     assumptions: tuple[str, ...] = ()
     not_checked: tuple[ObjectName, ...] = ()
     """The objects in the manifests that are not simulated.
@@ -327,7 +330,7 @@ class RolloutList(Report, kw_only=True):
 
     @property
     def footer(self) -> str:
-        """The report's last line, which names the scheduler and says how the controllers are known."""
+        """The report's last line, which names the scheduler and the controllers' sources."""
         if not self.rollouts:
             return "Nothing was simulated."
         kinds = {

@@ -221,7 +221,10 @@ class WhyReport(Report, kw_only=True):
             return ()
         pods = agree(self.alike_count, "One more pod", f"{self.alike_count} more pods")
         return (
-            f"{pods} of its workload {agree(self.alike_count, 'waits', 'wait')} for the same reason.",
+            (
+                f"{pods} of its workload {agree(self.alike_count, 'waits', 'wait')} "
+                "for the same reason."
+            ),
         )
 
     @property
@@ -237,7 +240,8 @@ class WhyReport(Report, kw_only=True):
         them = agree(count, "it", "them")
         return (
             f"{pods} {agree(count, 'is', 'are')} only left over.",
-            f"A kubelet rejected {them} with {errors}, and {agree(len(owners), 'that workload', 'those workloads')} no longer "
+            f"A kubelet rejected {them} with {errors}, "
+            f"and {agree(len(owners), 'that workload', 'those workloads')} no longer "
             f"{agree(len(owners), 'needs', 'need')} {them}.",
         )
 
@@ -253,23 +257,23 @@ class WhyReport(Report, kw_only=True):
         state = self.told_workload
         if state is None:
             return self.on_cron_job
-        own = state.diagnosis
+        diagnosis = state.diagnosis
         rejected = [
-            f"{format_count(len(g.pods), 'pod')} failed on {few_names(g.nodes)} with {g.error or 'Unknown'}. "
-            f"For the fix, ask about {g.pods[0]}."
+            f"{format_count(len(g.pods), 'pod')} failed on {few_names(g.nodes)} with "
+            f"{g.error or 'Unknown'}. For the fix, ask about {g.pods[0]}."
             for g in self._unreplaced[:1]
         ]
         if not self.pod_count:
-            return *own.story, *rejected, *filter(None, [state.remark]), *own.outlook
+            return *diagnosis.story, *rejected, *filter(None, [state.remark]), *diagnosis.outlook
         return *self._beside_pending_pods(state), *rejected
 
     def _beside_pending_pods(self, state: ExplainedWorkload) -> Iterator[str]:
-        own = state.diagnosis
+        diagnosis = state.diagnosis
         if state.missing:
             more = f"{format_count(state.missing, 'more pod')} {agree(state.missing, 'is', 'are')}"
-            yield f"{more} not created: {own.reason}."
-        elif state.is_fault or own.code not in _ONLY_PODS:
-            yield begin_sentence(own.reason)
+            yield f"{more} not created: {diagnosis.reason}."
+        elif state.is_fault or diagnosis.code not in _ONLY_PODS:
+            yield begin_sentence(diagnosis.reason)
         fixes = self.featured.fixes if self.featured is not None else None
         steps = (step for fix in (fixes.items if fixes else ()) for step in fix.steps)
         if any(s.command and s.target and s.target.kind == "CronJob" for s in steps):
@@ -310,7 +314,7 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def recorded(self) -> str:
-        """A sentence that says for how many pods the real scheduler's message matches the replay."""
+        """A sentence on how many pods have a real scheduler message that matches."""
         total: Counter[AgreementStatus] = Counter()
         for explanation in self.explanations:
             total.update(explanation.agreements)
@@ -319,9 +323,9 @@ class WhyReport(Report, kw_only=True):
 
     @property
     def caveats(self) -> tuple[str, ...]:
-        """Warnings that the answer may be wrong, such as when the real scheduler reported otherwise."""
+        """Warnings that the answer may be wrong, as when the real scheduler reported otherwise."""
         featured = self.featured
-        own = () if featured is None else featured.caveats
+        caveats = () if featured is None else featured.caveats
         differing = sum(
             each.agreements.get(AgreementStatus.DIFFERS, 0) - each.reworded_count
             for each in self.explanations
@@ -331,10 +335,10 @@ class WhyReport(Report, kw_only=True):
             first is None or first.status is not AgreementStatus.DIFFERS or first.same_reasons
         ):
             pods = format_count(differing, "pod")
-            own += (f"For {pods}, the scheduler recorded another result than this replay.",)
+            caveats += (f"For {pods}, the scheduler recorded another result than this replay.",)
         remarks = (remark for each in self.explanations for remark in each.remarks)
         ignored = (f"{each.message}." for each in remarks if each.code == "unknown-fields")
-        return *dict.fromkeys((*own, *ignored)), *map(as_sentence, self.notes)
+        return *dict.fromkeys((*caveats, *ignored)), *map(as_sentence, self.notes)
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
@@ -371,7 +375,9 @@ def _clauses(*counts: tuple[int, str, str, str]) -> list[str]:
 def workload_details(state: ExplainedWorkload) -> Iterator[TopicParagraph]:
     """Yield the whole messages on a workload's uncreated pods, and all its leads."""
     yield from ((Topic.DETAILS, cause.message) for cause in state.not_created)
-    yield from ((Topic.LEAD, f"{own.message} ({own.certainty})") for own in state.diagnosis.leads)
+    yield from (
+        (Topic.LEAD, f"{lead.message} ({lead.certainty})") for lead in state.diagnosis.leads
+    )
 
 
 def workload_headline(state: ExplainedWorkload) -> str:

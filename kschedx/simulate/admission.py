@@ -33,7 +33,7 @@ class SimulatedAdmission:
         store: ObjectStore,
         not_checked: dict[str, str],
     ) -> None:
-        """`not_checked` gets the reason if the priority or the admission of a new pod is unknown."""
+        """`not_checked` gets the reason if a new pod's priority or admission is unknown."""
         self._snapshot = initial.snapshot
         self._admission = Admission(initial.snapshot, plane.server)
         self._refusals = plane.refusals
@@ -96,7 +96,7 @@ class SimulatedAdmission:
         revisions = revisions_of(item, self._snapshot)
         is_newest = revisions and template_of_revision(revisions[0]) == item.template
         older = revisions[1:] if is_newest else revisions
-        return next((own for own in older if is_of_revision(pod, own)), item)
+        return next((revision for revision in older if is_of_revision(pod, revision)), item)
 
     def quota_refusal(self, pod: PodView) -> QuotaRefusal | None:
         """Return the first quota that forbids the creation of the pod, if there is one."""

@@ -152,7 +152,10 @@ class AutoscalerLoop:
             if self._ordered[live.uid] < MAX_NODES_FOR_ONE_POD:
                 pods.append(live.pod)
             else:
-                why = "the autoscaler adds node after node for it, and the scheduler takes none of them"
+                why = (
+                    "the autoscaler adds node after node for it, "
+                    "and the scheduler takes none of them"
+                )
                 world.not_checked[live.key] = why
         asked = {pod.key for pod in pods}
         for ordered in self._autoscaling.of(self._cluster()).plan(pods) if pods else ():
@@ -166,7 +169,7 @@ class AutoscalerLoop:
             world.event_queue.add(due, AUTOSCALER, partial(self._join, ordered))
 
     def _served(self, pods: Iterable[LivePod]) -> Iterator[LivePod]:
-        """Yield the pods, except for those whose node would have to come from a broken autoscaler."""
+        """Yield the pods, except those whose node must come from a broken autoscaler."""
         world, failures = self._world, dict[object, Failure | None]()
         needs = {name: Need(NeedKind.NODE, name) for name in (KARPENTER, CLUSTER_AUTOSCALER)}
         for live in pods:

@@ -1,4 +1,4 @@
-"""BrokenActors: the controllers, autoscalers and provisioners that the investigation finds at fault."""
+"""The controllers, autoscalers and provisioners that the investigation finds at fault."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
@@ -56,15 +56,17 @@ class BrokenActors:
 
     def failure(self, need: Need, pod: Pod) -> Failure | None:
         """Return why the pod may not get what it needs; None if nothing speaks against that."""
-        own = self._family(pod)
-        found = (Failure(message, whose in (None, own)) for whose, message in self._findings(need))
+        family = self._family(pod)
+        found = (
+            Failure(message, whose in (None, family)) for whose, message in self._findings(need)
+        )
         return max(found, key=lambda each: each.is_certain, default=None)
 
     def may_fail(self, need: Need) -> bool:
         return bool(self._findings(need))
 
     def doubt(self, owner: Owner) -> str:
-        """Return why a workload may not get the pods that its template describes; "" if it would."""
+        """Return why a workload may not get the pods that its template describes, or else ""."""
         snapshot, kind = self._snapshot, WORKLOADS_BY_NAME.get(owner.kind)
         item = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if item is None:
@@ -92,8 +94,10 @@ class BrokenActors:
         for rule in differences.added:
             if rule.kind is not RuleKind.TOLERATION and rule not in known:
                 yield f"the {rule.words}"
-        gates = (own for own in pod.spec.scheduling_gates if own not in plain.spec.scheduling_gates)
-        yield from (f"the scheduling gate {own.name}" for own in gates)
+        gates = (
+            gate for gate in pod.spec.scheduling_gates if gate not in plain.spec.scheduling_gates
+        )
+        yield from (f"the scheduling gate {gate.name}" for gate in gates)
         wanted = cluster.view(plain).spec_requests
         for name, amount in cluster.view(pod).spec_requests.items():
             if amount > wanted.get(name, 0):
@@ -140,11 +144,11 @@ class BrokenActors:
         found: list[tuple[object, str]] = []
         for evidence in self._waiting:
             needs = (*diagnose(evidence).needs(evidence), *general_needs(evidence))
-            same = (own for own in needs if (own.kind, own.name) == (need.kind, need.name))
+            same = (other for other in needs if (other.kind, other.name) == (need.kind, need.name))
             clauses = [
                 lead.message
-                for own in same
-                for lead in leads_for(own, evidence)
+                for same_need in same
+                for lead in leads_for(same_need, evidence)
                 if lead.in_headline
             ]
             answer = evidence.scale_up if need.kind is NeedKind.NODE else None

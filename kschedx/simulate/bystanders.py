@@ -20,7 +20,7 @@ _MAX_CONTESTED_NODES: Final = 30
 
 
 def is_bystander(world: World, live: LivePod) -> bool:
-    """Return whether a pod was Pending before, and shares no workload or budget with the subject."""
+    """Return whether a pod was Pending, and shares no workload or budget with the subject."""
     first = world.initial.store.pods.get(live.key)
     if first is None or first.uid != live.uid or first.node:
         return False
@@ -76,11 +76,11 @@ def _contested_nodes(world: World) -> Iterator[str]:
         first = world.initial.cluster.nodes.get(name, node).pods
         came = [e.pod.view for e in world.events if e.code == "bound" and e.node == name]
         fullest = NodeView(node.node, (*first, *came))
-        own = [event.pod.view for event in new if event.node == name]
+        arrivals = [event.pod.view for event in new if event.node == name]
         for pod in pods:
             if not _may_get(pod, node):
                 continue
-            if not fullest.has_room_for(pod) or any(_interacts(pod, each) for each in own):
+            if not fullest.has_room_for(pod) or any(_interacts(pod, each) for each in arrivals):
                 yield name
             fullest = fullest.with_pod(pod)
 

@@ -85,7 +85,7 @@ class ControlPlane:
         self.decisions = scheduler.decisions()
         self.views = SharedViews(scheduler.accounting)
         self.known_cluster: ClusterView | None = None
-        """A view from `ClusterView.of`, with the scheduler's accounting, for simulations to reuse."""
+        """A view from `ClusterView.of`, with the scheduler's accounting, for reuse."""
         self._initial_states: dict[int, InitialState] = {}
 
     def with_separate_caches(self) -> Self:

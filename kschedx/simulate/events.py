@@ -38,8 +38,8 @@ class SimulationEvent(Record):
     `gone` (the object is removed). `arrived` is the creation of a pod without a controller.
 
     A pod's problems are `unschedulable`, `not-ready`, `cannot-start`, `refused` (by the kubelet),
-    `volume-in-use` (on another node), `quota` (forbids the pod), `backoff` (the controller delays its retry) and
-    `eviction-refused`.
+    `volume-in-use` (on another node), `quota` (forbids the pod), `backoff` (the controller delays
+    its retry) and `eviction-refused`.
 
     The other types are `preempts`, `node-added`, `woken` (pending pods are retried), `not-woken`
     (they are not retried) and `reserved` (the pod's capacity is kept for its replacement).

@@ -103,7 +103,8 @@ class EvictionApi:
         if status.disruptions_allowed <= 0:
             return EvictionResponse.REFUSED
         self._changed_at[key] = world.now
-        # The disruption controller counts anew, but cannot if it does not know the pods' controllers.
+        # The disruption controller counts anew, but cannot if it does not know the pods'
+        # controllers.
         decremented = replace(status, disruptions_allowed=status.disruptions_allowed - 1)
         world.set_objects([replace(budget, status=decremented)])
         return None

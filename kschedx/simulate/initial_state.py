@@ -76,7 +76,7 @@ class InitialState(Record, dict=True):
         """The pods that do not tolerate a NoExecute taint of their node, or only for a while."""
         found = []
         for node in self.cluster.nodes.values():
-            taints = [own for own in node.node.spec.taints if own.effect == NO_EXECUTE]
+            taints = [taint for taint in node.node.spec.taints if taint.effect == NO_EXECUTE]
             for view in node.pods if taints else ():
                 lasting = [t for t in view.pod.spec.tolerations if t.toleration_seconds is None]
                 if not view.terminating and untolerated_taints(taints, lasting):

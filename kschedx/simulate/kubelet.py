@@ -56,7 +56,7 @@ def admit(world: World, live: LivePod) -> None:
 
 
 def start(world: World, live: LivePod) -> None:
-    """Start the pod's containers, unless its node, a provisioner or a volume in use prevents that."""
+    """Start the containers, unless its node, a provisioner or a volume in use prevents that."""
     if obstacle := _obstacle(world, live):
         world.cannot_start[live.uid] = obstacle
         world.record("cannot-start", live, sentence=obstacle[1])
@@ -72,7 +72,7 @@ def start(world: World, live: LivePod) -> None:
 
 
 def _obstacle(world: World, live: LivePod) -> tuple[NeedKind, str] | None:
-    """Return what the pod never gets in this cluster, with a clause on why; None if it can start."""
+    """Return what the pod never gets in this cluster, with a clause on why; None if it starts."""
     if world.is_dead(live.node):
         return NeedKind.NODE, world.initial.why_dead(live.node)
     if world.cluster.nodes[live.node].node.lacks_network and not live.pod.spec.host_network:

@@ -63,7 +63,9 @@ class LivePod(Record, dict=True):
 
     @property
     def restarts(self) -> int:
-        return max((own.restart_count for own in self.pod.status.container_statuses), default=0)
+        return max(
+            (status.restart_count for status in self.pod.status.container_statuses), default=0
+        )
 
     @property
     def deletion_cost(self) -> int:

@@ -93,14 +93,18 @@ def _derive(top: Operated, pods: Sequence[Pod], snapshot: Snapshot) -> Iterator[
         metadata=ObjectMeta(name=top.name, namespace=pods[0].namespace),
         group=top.group,
         resource_kind=top.kind,
-        pods=tuple(_named_pod(pod, own, row) for pod, own in zip(pods, sets, strict=True)),
+        pods=tuple(
+            _named_pod(pod, controller, row) for pod, controller in zip(pods, sets, strict=True)
+        ),
         deletes_pods=not built_in,
         container=POD_RULES.get((top.group, top.kind), PodRules()).container,
     )
-    for own in {own.name: own for own in sets if own is not None}.values():
+    for stateful_set in {
+        controller.name: controller for controller in sets if controller is not None
+    }.values():
         # A StatefulSet may still lack pods, or have some that it is about to remove.
-        if 0 < own.replicas <= MAX_SET_SIZE and not own.first_ordinal:
-            item = item.with_set_size(own.name, own.replicas)
+        if 0 < stateful_set.replicas <= MAX_SET_SIZE and not stateful_set.first_ordinal:
+            item = item.with_set_size(stateful_set.name, stateful_set.replicas)
     yield item
 
 

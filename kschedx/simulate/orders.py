@@ -54,7 +54,7 @@ class Race(Enum):
     """A race that may recur in a simulation. `Choices.decide` decides how it ends."""
 
     NEW_POD_OVERTAKES = auto()
-    """The Pending pods of the snapshot are in back-off when room becomes free, as in a busy cluster."""
+    """The snapshot's Pending pods are in back-off when room becomes free, as in a busy cluster."""
     BACKOFF_DECIDES = auto()
     """Of the waiting pods that could take freed room, any may leave its back-off first."""
     HIGHEST_FIRST = auto()
@@ -112,7 +112,8 @@ class Choices:
     def decide(self, race: Race, options: int = 2) -> int:
         """Return the index of the option with which a race ends this time.
 
-        The first call chooses the rule: always the first option, always the last, or a choice each time.
+        The first call chooses the rule: always the first option, always the last, or a choice each
+        time.
         """
         if race not in self.races:
             self.races[race] = len(self.made)
@@ -136,7 +137,7 @@ class Choices:
         return min(MAX_SAMPLES, _MAX_SAMPLED_CHOICES // len(self.made)) if is_first else 0
 
     def with_other_winners(self) -> list[Choices]:
-        """Return an order for each race of this one, in which that race always ends the other way."""
+        """Return an order for each race of this one, in which it always ends the other way."""
         open_races = (number for number in self.races.values() if number >= len(self.fixed))
         return [self._changed(number, int(not self.made[number])) for number in open_races]
 
@@ -144,7 +145,8 @@ class Choices:
         """Return other orders of events that can be simulated next.
 
         Each repeats this simulation up to one choice, and then takes a different option. Those that
-        differ in a race come first, then any samples, and then those that differ at the latest choice.
+        differ in a race come first, then any samples, and then those that differ at the latest
+        choice.
         """
         races = self.with_other_winners()
         samples = (Choices(sample=pow(7, 100 + n**2, 2**31 - 1)) for n in range(self.sample_count))

@@ -1,6 +1,7 @@
 """All that refuses a new pod, apart from quotas: what a replay finds, and what controllers report.
 
-A report is about one template at one time. So it may hold for a new pod, have ended, or be uncertain.
+A report is about one template at one time. So it may hold for a new pod, have ended, or be
+uncertain.
 """
 
 from collections.abc import Iterator
@@ -62,23 +63,28 @@ class Refusals:
     def of_pod(
         self, pod: Pod, source: Object, owner: Owner, admission: Admission
     ) -> Iterator[CreationRefusal]:
-        """Yield what refuses a pod of `owner`. `source` is the version or revision that it is of."""
+        """Yield what refuses a pod of `owner`.
+
+        `source` is the version or revision that it is of.
+        """
         replayed = list(refusals(pod, admission, source))
         yield from replayed
         reported = self.reported(owner, source, admission.snapshot)
-        if reported is not None and all(own.code != reported.code for own in replayed):
+        if reported is not None and all(refusal.code != reported.code for refusal in replayed):
             yield reported
 
     def reported(self, owner: Owner, source: Object, now: Snapshot) -> CreationRefusal | None:
         """Return the refusal that is reported for a workload, unless it has ended `now`."""
-        if own := self._own(owner, source, now):
-            return own
+        if derived := self._replayed(owner, source, now):
+            return derived
         # A webhook's selector may spare other pods of the namespace, but most do not.
         others = self._failing_webhooks(owner.namespace)
-        failing = (own.refusal for own in others if lasts(own.report, owner.namespace, now))
-        return next((replace(own, is_certain=False, report=None) for own in failing), None)
+        failing = (
+            record.refusal for record in others if lasts(record.report, owner.namespace, now)
+        )
+        return next((replace(refusal, is_certain=False, report=None) for refusal in failing), None)
 
-    def _own(self, owner: Owner, source: Object, now: Snapshot) -> CreationRefusal | None:
+    def _replayed(self, owner: Owner, source: Object, now: Snapshot) -> CreationRefusal | None:
         if (record := self._record(owner)) is None:
             return None
         stored, report, refusal, only = record
@@ -111,7 +117,7 @@ class Refusals:
             return True
         else:
             changes = template_changes(stored.template, template)
-        return any(RESTART_ANNOTATION not in own.path for own in changes)
+        return any(RESTART_ANNOTATION not in change.path for change in changes)
 
     def _find(self, owner: Owner) -> _Record | None:
         """Return what a workload's controller reports, unless the replay finds the same."""
@@ -120,7 +126,7 @@ class Refusals:
         if stored is None or not has_failure_on_record(snapshot, stored):
             return None
         causes = state_of(snapshot, stored, self._server).not_created
-        replayed = {own.code for own in causes if isinstance(own, CreationRefusal)}
+        replayed = {other.code for other in causes if isinstance(other, CreationRefusal)}
         for cause in causes:
             if cause.report is not None:
                 refusal = replace(refusal_in(cause.report), about=cause.code)
@@ -133,19 +139,32 @@ class Refusals:
         return None
 
     def _is_full(self, name: str, owner: Owner) -> bool:
-        """Return whether the ReplicaSets in the snapshot use up this quota. A dump may lack some."""
+        """Return whether the ReplicaSets in the snapshot use up this quota.
+
+        A dump may lack some.
+        """
         quota = self._snapshot.get(ResourceQuota, f"{owner.namespace}/{name}")
         sets = self._snapshot.all(ReplicaSet).values()
-        count = sum(own.namespace == owner.namespace for own in sets)
+        count = sum(replica_set.namespace == owner.namespace for replica_set in sets)
         return replica_set_refusal(owner.namespace, count, filter(None, [quota])) is not None
 
     def _older_reporters(self, stored: Workload) -> frozenset[Owner]:
-        sets = [own for own in revisions_of(stored, self._snapshot) if isinstance(own, ReplicaSet)]
-        reporters = [own for own in sets if has_failure_on_record(self._snapshot, own)]
+        sets = [
+            revision
+            for revision in revisions_of(stored, self._snapshot)
+            if isinstance(revision, ReplicaSet)
+        ]
+        reporters = [
+            replica_set
+            for replica_set in sets
+            if has_failure_on_record(self._snapshot, replica_set)
+        ]
         is_older = reporters and reporters[0] is not sets[0] and sets[0].replicas
         return frozenset(map(Owner.of, reporters if is_older else ()))
 
     def _find_webhooks(self, namespace: str) -> list[_Record]:
-        short = (Owner.of(own) for own in self._short() if own.namespace == namespace)
+        short = (
+            Owner.of(workload) for workload in self._short() if workload.namespace == namespace
+        )
         records = filter(None, map(self._record, sorted(short)))
-        return [own for own in records if own.refusal.code == WEBHOOK_FAILS]
+        return [record for record in records if record.refusal.code == WEBHOOK_FAILS]

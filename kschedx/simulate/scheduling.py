@@ -1,4 +1,4 @@
-"""The simulated scheduling loops: the queue of kube-scheduler, and the sessions of batch schedulers.
+"""The simulated scheduling loops: kube-scheduler's queue, and the sessions of batch schedulers.
 
 Upstream: pkg/scheduler/schedule_one.go (v1.35.4), ScheduleOne, handleSchedulingFailure;
 framework/preemption/preemption.go prepareCandidate.
@@ -107,30 +107,34 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
 def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
     """Choose which of the pods that could take freed room is tried first.
 
-    A pod that has failed before may be in back-off or not, and no snapshot tells. The last option is
-    a pod under test, of the group that lacks the fewest, which may become Ready with it.
+    A pod that has failed before may be in back-off or not, and no snapshot tells. The last option
+    is a pod under test, of the group that lacks the fewest, which may become Ready with it.
     """
 
-    def acts(own: QueuedPod) -> bool:
-        return _changes_something(world.decisions.decide(own.pod, world.cluster))
+    def acts(queued: QueuedPod) -> bool:
+        return _changes_something(world.decisions.decide(queued.pod, world.cluster))
 
-    def group_of(own: QueuedPod) -> str | None:
-        is_watched = world.store.pods[own.key].owner in world.watched
-        return own.pod.pod.labels.get(GROUP_INDEX_LABEL, "") if is_watched else None
+    def group_of(queued: QueuedPod) -> str | None:
+        is_watched = world.store.pods[queued.key].owner in world.watched
+        return queued.pod.pod.labels.get(GROUP_INDEX_LABEL, "") if is_watched else None
 
-    def may_lead(own: QueuedPod) -> bool:
+    def may_lead(queued: QueuedPod) -> bool:
         if entry.attempts == 1:  # a new pod has no back-off
-            return own.attempts > 0 and own.pod.priority >= entry.pod.priority
-        return own.attempts > 0 or group_of(entry) is not None  # else see NEW_POD_OVERTAKES
+            return queued.attempts > 0 and queued.pod.priority >= entry.pod.priority
+        return queued.attempts > 0 or group_of(entry) is not None  # else see NEW_POD_OVERTAKES
 
     due, rivals = list(islice(world.queue.due(), MAX_RIVALS)), [entry]
-    for own in due:
-        if may_lead(own) and not any(_are_alike(own, rival) for rival in rivals) and acts(own):
-            rivals.append(own)
+    for due_pod in due:
+        if (
+            may_lead(due_pod)
+            and not any(_are_alike(due_pod, rival) for rival in rivals)
+            and acts(due_pod)
+        ):
+            rivals.append(due_pod)
     if len(rivals) == 1 or not acts(entry):
         return entry
     lacks = Counter(map(group_of, (entry, *due)))
-    rivals.sort(key=lambda own: (group_of(own) is not None, -lacks[group_of(own)]))
+    rivals.sort(key=lambda queued: (group_of(queued) is not None, -lacks[group_of(queued)]))
     first = (entry, *rivals)[world.choices.decide(Race.BACKOFF_DECIDES, len(rivals) + 1)]
     return entry if first is entry else world.queue.swap(entry, first)
 
@@ -247,9 +251,9 @@ def why_pending(world: World, live: LivePod) -> str:
 class Sessions:
     """Plans and runs the scheduling sessions of one batch scheduler, such as Volcano.
 
-    kube-scheduler tries a pod within milliseconds, while a batch scheduler decides once a second, so
-    controllers and kube-scheduler act first. A simulation that involves none of a batch scheduler's
-    pods skips that scheduler.
+    kube-scheduler tries a pod within milliseconds, while a batch scheduler decides once a second,
+    so controllers and kube-scheduler act first. A simulation that involves none of a batch
+    scheduler's pods skips that scheduler.
     """
 
     def __init__(self, world: World, scheduler: Scheduler) -> None:

@@ -152,10 +152,14 @@ class Simulation:
             world.watched.add(owner)
             world.set_workload(item)
             world.dirty[owner] = None
-            for own in world.store.replica_sets_of(owner):  # it may still lack a refused pod
-                stored = world.store.workloads.get(own)  # an operator's may not have been read
+            for replica_set in world.store.replica_sets_of(
+                owner
+            ):  # it may still lack a refused pod
+                stored = world.store.workloads.get(
+                    replica_set
+                )  # an operator's may not have been read
                 if stored is not None and without_hash(stored.template) == item.template:
-                    world.dirty[own] = None
+                    world.dirty[replica_set] = None
             reconcile(world)
         world.last_change = world.now
 
@@ -218,7 +222,7 @@ class Simulation:
         return None if still is not None and at > world.last_change + still else at
 
     def _swaps(self, first: PlannedEvent, second: PlannedEvent) -> bool:
-        """Choose whether the second of two simultaneous events goes first, where that can matter."""
+        """Choose whether the second of two simultaneous events goes first, where that matters."""
         world = self.world
         if first.code != GONE:
             return first.code == STOPPED and bool(world.cluster.waiting) and world.choose(2) == 1

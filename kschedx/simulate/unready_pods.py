@@ -53,7 +53,11 @@ class UnreadyPods:
         for live in own_fault:
             self._by_workload.setdefault(store.workload_of(live), []).append(live)
         self._revisions = {(live.owner, live.revision) for live in own_fault}
-        self.broken = {own for own in self._revisions if own[0] and not self._has_ready_pod(own)}
+        self.broken = {
+            revision
+            for revision in self._revisions
+            if revision[0] and not self._has_ready_pod(revision)
+        }
         """The revisions that have a failing pod, and no Ready one."""
         lasting = (live for live in own_fault if live.key not in self.young)
         self._long_broken = self.broken & {(live.owner, live.revision) for live in lasting}
@@ -61,7 +65,9 @@ class UnreadyPods:
     def _classify(self, live: LivePod) -> None:
         cluster, status = self._cluster, live.pod.status
         progress = StartProgress.of(live.pod, cluster.snapshot, cluster.calendar)
-        restarts = progress.restarts or any(own.restart_count for own in status.container_statuses)
+        restarts = progress.restarts or any(
+            container.restart_count for container in status.container_statuses
+        )
         is_new = (progress.seconds or 0) < RETRY_SECONDS
         is_known_new = is_new and progress.exact and progress.seconds is not None
         if progress.error is not None and progress.error.reason in IMAGE_ERRORS:
@@ -95,8 +101,8 @@ class UnreadyPods:
         pods = [live.pod for live in self.of(workload)]
         return any(
             self._cluster.calendar.known
-            or any(own.last_transition_time for own in pod.status.conditions)
-            or any(own.restart_count for own in pod.status.container_statuses)
+            or any(condition.last_transition_time for condition in pod.status.conditions)
+            or any(status.restart_count for status in pod.status.container_statuses)
             for pod in pods
         )
 
@@ -108,28 +114,28 @@ class UnreadyPods:
         """Return whether a new pod stays not Ready, if no failing pod recovers by a restart."""
         revision = live.owner, live.revision
         failing = [
-            own for own in self.of(store.workload_of(live)) if self.may_recur(own, live.pod.spec)
+            pod for pod in self.of(store.workload_of(live)) if self.may_recur(pod, live.pod.spec)
         ]
         if not failing or live.owner is None:
             return False
         if revision in self._revisions:
-            failing = [own for own in failing if (own.owner, own.revision) == revision]
+            failing = [pod for pod in failing if (pod.owner, pod.revision) == revision]
         elif self._has_ready_pod(revision):
             return False
-        if any((own.owner, own.revision) in self.broken for own in failing):
+        if any((pod.owner, pod.revision) in self.broken for pod in failing):
             return True
         if is_one_per_node(live.pod):
-            return any(own.node == live.node for own in failing)
+            return any(pod.node == live.node for pod in failing)
         item = store.workloads.get(store.top_owner(live.owner))
         if item is not None and item.has_ordinals:
-            return any(own.key == live.key for own in failing)
+            return any(pod.key == live.key for pod in failing)
         siblings = (
-            own for own in store.active_pods_of(live.owner) if own.revision == live.revision
+            pod for pod in store.active_pods_of(live.owner) if pod.revision == live.revision
         )
         started = (
-            own for own in siblings if own.key in self.failing or own.pod.status.phase == "Running"
+            pod for pod in siblings if pod.key in self.failing or pod.pod.status.phase == "Running"
         )
-        return sum(not own.ready for own in started) < len(failing)
+        return sum(not pod.ready for pod in started) < len(failing)
 
     def stays_pending(self, live: LivePod, store: ObjectStore) -> bool:
         """Return whether a failing new pod is in phase Pending, as the pods it takes after are."""

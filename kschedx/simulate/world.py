@@ -203,7 +203,10 @@ class World:
 
     @cached_property
     def budgets(self) -> BudgetIndex:
-        """The index that finds a pod's disruption budgets. It is replaced when a selector changes."""
+        """The index that finds a pod's disruption budgets.
+
+        It is replaced when a selector changes.
+        """
         return self.initial.budgets
 
     def is_dead(self, name: str) -> bool:
@@ -226,7 +229,7 @@ class World:
             self.not_checked[live.key] = why
 
     def doubt_new_pods(self, workloads: Iterable[Owner | None]) -> None:
-        """Mark the workloads as not checked whose real pods may fare worse than the simulated ones."""
+        """Mark workloads as not checked if their real pods may fare worse than simulated ones."""
         for owner in filter(None, dict.fromkeys(workloads)):
             if why := self.actors.doubt(owner):
                 self.not_checked[str(owner)] = why
@@ -358,7 +361,10 @@ class World:
         return next(filter(None, map(self.blocked.reasons.get, owners)), None)
 
     def create(self, pod: Pod, owner: Owner | None, refusal: CreationRefusal | None = None) -> bool:
-        """Create a pod. Return False if its name is taken, or it or one of its claims is refused."""
+        """Create a pod.
+
+        Return False if its name is taken, or it or one of its claims is refused.
+        """
         if pod.key in self.store.pods:
             return False
         pod, device_claims = with_claims(pod, self.snapshot)
@@ -493,7 +499,7 @@ class World:
         return live.key in unready.failing and not is_hoped_for
 
     def make_ready(self, live: LivePod) -> None:
-        """Mark the pod as Running, and as Ready unless `never_ready` or `recovery` rules that out."""
+        """Mark the pod as Running, and Ready unless `never_ready` or `recovery` rules that out."""
         fails = self.never_ready(live) or (
             self.recovery is Recovery.NONE
             and self.store.workload_of(live) in self.watched
@@ -572,16 +578,19 @@ class World:
         return is_tried and self.choices.decide(race) == 1
 
     def _requeue(self, event: PodEvent) -> tuple[PodView, ...]:
-        """Requeue the pods that an event may help, and return them. A race may delay the old ones."""
+        """Requeue the pods that an event may help, and return them.
+
+        A race may delay the old ones.
+        """
         woken, pods = self.queue.move(event, self.now), self.store.pods
-        old = [own for own in woken if own.key in pods and self.initial.has(pods[own.key])]
+        old = [pod for pod in woken if pod.key in pods and self.initial.has(pods[pod.key])]
         waiting = filter(None, map(pods.get, self.cluster.waiting))
         new = (live for live in waiting if not self.initial.has(live))
         race = Race.NEW_POD_OVERTAKES
         rivals = self.watched if race in self.choices.races else (live.owner for live in new)
         if old and any(self.happens(race, owner) for owner in rivals):
-            for own in old:
-                self.queue.restart_backoff(own.key, self.now)
+            for previous in old:
+                self.queue.restart_backoff(previous.key, self.now)
         return woken
 
     def wake(self, live: LivePod) -> None:

@@ -352,7 +352,8 @@ _FIELDS: Final[Mapping[Text, str]] = {
         ClusterQueueSpec.queueing_strategy ClusterQueueSpec.stop_policy FlavorFungibility.preference
         FlavorFungibility.when_can_borrow FlavorFungibility.when_can_preempt KueueCondition.reason
         KueueCondition.status KueueCondition.type LocalQueueSpec.stop_policy
-        FairSharingSettings.preemption_strategies Integrations.frameworks RequeuingStrategy.timestamp
+        FairSharingSettings.preemption_strategies Integrations.frameworks
+    RequeuingStrategy.timestamp
         ResourceSettings.quota_check_strategy ResourceTransformation.strategy
         ServicePort.protocol ServiceSpec.external_traffic_policy ServiceSpec.ip_families
         ServiceSpec.type WebhookRule.operations WebhookRule.resources
@@ -468,8 +469,8 @@ class Rewriter:
         if isinstance(info, types.StrType | types.DictType):
             return self._changes.get(TEXTS[field])
         if isinstance(info, types.StructType):
-            own = self._changes.get(TEXTS[field]) if field in TEXTS else None
-            return own or (self if self._fields_to_change(info.cls) else None)
+            of_field = self._changes.get(TEXTS[field]) if field in TEXTS else None
+            return of_field or (self if self._fields_to_change(info.cls) else None)
         if isinstance(info, types.VarTupleType):
             change = self._change(info.item_type, field)
             return change and (lambda items: tuple(map(change, items)))

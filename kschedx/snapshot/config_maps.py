@@ -65,7 +65,7 @@ def rename_node_groups(data: StringMap, name_of: Callable[[str], str]) -> String
     status = read_status(data)
     if status is None:
         return data
-    groups = tuple(replace(own, name=name_of(own.name)) for own in status.node_groups)
+    groups = tuple(replace(group, name=name_of(group.name)) for group in status.node_groups)
     return data | trim_to_status(
         {_KEY: msgspec.json.encode(replace(status, node_groups=groups)).decode()}
     )
@@ -76,8 +76,12 @@ KUEUE_FILE: Final = "controller_manager_config.yaml"
 
 def kueue_settings(snapshot: Snapshot) -> KueueSettings | None:
     """Return Kueue's settings, or None if its ConfigMap is missing or cannot be parsed."""
-    maps = (own for own in snapshot.all(ConfigMap).values() if own.name == SETTINGS_MAP)
-    return next((parse_settings(own.data.get(KUEUE_FILE, "")) for own in maps), None)
+    maps = (
+        config_map
+        for config_map in snapshot.all(ConfigMap).values()
+        if config_map.name == SETTINGS_MAP
+    )
+    return next((parse_settings(config_map.data.get(KUEUE_FILE, "")) for config_map in maps), None)
 
 
 @lru_cache(maxsize=8)

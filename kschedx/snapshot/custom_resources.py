@@ -81,7 +81,7 @@ class CustomResource(Object, frozen=True, kw_only=True):
 
     @property
     def stop(self) -> str:
-        """The annotation that leaves the resource without pods, with its value; empty if none does."""
+        """The annotation that leaves the resource without pods, with its value; or else empty."""
         key = self.known.stop_annotation
         is_set = key and self.metadata.annotations.get(key, "").lower() == "true"
         return f"{key}: true" if is_set else ""
@@ -113,7 +113,7 @@ def steps_of(path: str) -> tuple[str, ...]:
 
 
 def value_at(value: Any, path: str) -> Any:
-    """Return the part of plain values at a dotted path, in which numbers select items; else None."""
+    """Return the part of plain values at a dotted path, where numbers select items, or None."""
     for step in steps_of(path):
         if isinstance(value, list) and step.isdecimal():
             value = value[int(step)] if int(step) < len(value) else None
@@ -152,9 +152,14 @@ def shape_of(group: str, kind: str) -> Shape:
         if key := key_of_items(part):
             paths[f"{start}.{key}"] = Scalar.NAME
         if part in known.other_paths:
-            paths |= {f"{start}.{p}".lstrip("."): own for own, p in known.other_paths[part].items()}
+            paths |= {
+                f"{start}.{p}".lstrip("."): setting
+                for setting, p in known.other_paths[part].items()
+            }
         else:
-            paths |= {path.replace(known.placeholder, start): own for path, own in leaves.items()}
+            paths |= {
+                path.replace(known.placeholder, start): scalar for path, scalar in leaves.items()
+            }
     shape: Shape = {}
     for path, leaf in paths.items():
         *steps, last = steps_of(path)
@@ -193,12 +198,15 @@ def field_names() -> set[str]:
 def _rewritten(value: Any, shape: Any, change: Callable[[Leaf, Any], Any]) -> Any:
     if isinstance(shape, dict) and isinstance(value, dict):
         for key in (key for key in shape if key.endswith("*")):
-            stated = (str(own) for own, part in value.items() if part is not None)
-            value = {**value, key: any(own.startswith(key[:-1]) for own in stated) or None}
+            stated = (str(stated_key) for stated_key, part in value.items() if part is not None)
+            value = {
+                **value,
+                key: any(stated_key.startswith(key[:-1]) for stated_key in stated) or None,
+            }
         for key in (key for key in shape if "/" in key and not value.get(key)):
             name, _, inner = key.partition("/")  # it marks a field in the items of a list
             if shape.get(name) and isinstance(items := value.get(name), list):
-                value = {**value, key: any(value_at(own, inner) for own in items) or None}
+                value = {**value, key: any(value_at(item, inner) for item in items) or None}
         present = (key for key in shape if value.get(key) is not None)
         return {key: _rewritten(value[key], shape[key], change) for key in present}
     if isinstance(shape, list) and isinstance(value, list):

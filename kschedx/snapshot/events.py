@@ -130,14 +130,21 @@ def _subject_of(event: Event, snapshot: Snapshot, others: Mapping[Any, Object]) 
     about = event.involved_object
     kind, namespace = about.kind or Pod.__name__, about.namespace or event.namespace
     # An event may name no group, and a saved one has the kind's full name.
-    found = [snapshot.get(own.type, own.key(about.name, namespace)) for own in _kinds_named(kind)]
+    found = [
+        snapshot.get(candidate.type, candidate.key(about.name, namespace))
+        for candidate in _kinds_named(kind)
+    ]
     found.append(others.get((namespace, kind, about.name)))
-    return next((own for own in found if own and _is_same_object(about, own)), None)
+    return next((item for item in found if item and _is_same_object(about, item)), None)
 
 
 @lru_cache(maxsize=256)
 def _kinds_named(name: str) -> list[Kind]:
-    return [BY_TYPE[own] for own in _SUBJECTS if name in (own.kind_name, BY_TYPE[own].kind)]
+    return [
+        BY_TYPE[subject]
+        for subject in _SUBJECTS
+        if name in (subject.kind_name, BY_TYPE[subject].kind)
+    ]
 
 
 def _is_same_object(about: ObjectReference, subject: Object) -> bool:
@@ -166,7 +173,9 @@ def _with_messages(snapshot: Snapshot, events: Iterable[Event]) -> Iterable[Pod]
     """
     found: dict[str, Pod] = {}
     failed = [
-        own for own in events if own.reason == _FAILED and own.component not in KARPENTER_COMPONENTS
+        failure
+        for failure in events
+        if failure.reason == _FAILED and failure.component not in KARPENTER_COMPONENTS
     ]
     for event in sorted(failed, key=lambda event: (event.seen_at, event.name)):
         key = f"{event.involved_object.namespace}/{event.involved_object.name}"

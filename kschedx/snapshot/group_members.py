@@ -37,11 +37,11 @@ def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) ->
     The groups come from Cluster Autoscaler's `statuses` and from the nodes' group labels.
     """
     left = {node.name: node for node in sorted(nodes, key=lambda node: node.name)}
-    names = {own.name for own in statuses}
+    names = {group.name for group in statuses}
     marked = _take(left, [n for n in left.values() if n.labels.get(known.OWN_LABEL) in names])
     groups = list(_by_machine(left, statuses))
     matched = {group.statuses[0].name for group in groups}
-    groups += _by_label(left, [own for own in statuses if own.name not in matched])
+    groups += _by_label(left, [group for group in statuses if group.name not in matched])
     groups = [_complete_group(group, left, marked) for group in _by_size(groups, left, marked)]
     for label in sorted({group_label(node) for node in left.values()} - {""}):
         groups.append(Members(label, tuple(n for n in left.values() if group_label(n) == label)))
@@ -93,8 +93,8 @@ def _by_machine(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> I
     `left` holds the nodes that have no group yet. Matched nodes are removed from it.
     """
     machines = {name: _machine(node) for name, node in left.items()}
-    forms = [(own, *_form(own.name)) for own in statuses]
-    for own, parts, suffix in sorted(forms, key=lambda each: -len(each[1].get("prefix", ""))):
+    forms = [(group, *_form(group.name)) for group in statuses]
+    for status, parts, suffix in sorted(forms, key=lambda each: -len(each[1].get("prefix", ""))):
         prefix = parts.get("prefix", "")
         found = [
             node
@@ -103,7 +103,7 @@ def _by_machine(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> I
             and re.fullmatch(suffix, machines[name][len(prefix) :])
         ]
         if found:
-            yield Members(parts["prefix"], _take(left, found), (own,), parts.get("zone", ""))
+            yield Members(parts["prefix"], _take(left, found), (status,), parts.get("zone", ""))
 
 
 def _machine(node: Node) -> str:
@@ -121,11 +121,11 @@ def _by_label(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> Ite
     labels = {group_label(node) for node in left.values()} - {""}
     together: dict[tuple[str, str], list[NodeGroupStatus]] = {}
     # A label that a managed group names exactly is not looked for in the names of others.
-    unclaimed = labels - {_form(own.name)[0].get("label") for own in statuses}
-    for own in statuses:
-        parts = _form(own.name)[0]
-        label = _label_in(own.name, parts, unclaimed) or parts.get("prefix") or own.name
-        together.setdefault((label, parts.get("zone", "")), []).append(own)
+    unclaimed = labels - {_form(group.name)[0].get("label") for group in statuses}
+    for status in statuses:
+        parts = _form(status.name)[0]
+        label = _label_in(status.name, parts, unclaimed) or parts.get("prefix") or status.name
+        together.setdefault((label, parts.get("zone", "")), []).append(status)
     for (label, zone), shared in together.items():
         yield Members(label, _take(left, _nodes_with_label(left, label, zone)), tuple(shared), zone)
 
@@ -142,7 +142,7 @@ def _complete_group(group: Members, left: dict[str, Node], marked: Sequence[Node
     labelled with a group (`marked`), and those without a group so far (`left`). If the group's
     nodes have a node group label, the group is renamed to that label's value.
     """
-    names = {own.name for own in group.statuses}
+    names = {status.name for status in group.statuses}
     nodes = (*group.nodes, *(node for node in marked if node.labels[known.OWN_LABEL] in names))
     label = group_label(nodes[0]) if nodes else ""
     if label and group.zone:
@@ -170,7 +170,9 @@ def _label_in(name: str, parts: dict[str, str], labels: Collection[str]) -> str:
     elif parts:
         return ""
     else:
-        found = [own for own in labels if re.search(rf"(?:^|[-/]){re.escape(own)}(?:[-.]|$)", name)]
+        found = [
+            label for label in labels if re.search(rf"(?:^|[-/]){re.escape(label)}(?:[-.]|$)", name)
+        ]
     return max(sorted(found), key=len, default="")
 
 
@@ -185,7 +187,7 @@ def _by_size(groups: list[Members], left: dict[str, Node], marked: Sequence[Node
     unlabelled = [node for node in workers if not group_label(node)]
     if redacted or len(lacking) != 1 or target_of(lacking[0].statuses) != len(unlabelled):
         return groups
-    if any(own.scale_up.status in ("InProgress", "Backoff") for own in lacking[0].statuses):
+    if any(group.scale_up.status in ("InProgress", "Backoff") for group in lacking[0].statuses):
         return groups  # its nodes may not have joined yet
     found = replace(lacking[0], nodes=_take(left, unlabelled))
     return [found if group is lacking[0] else group for group in groups]
@@ -193,7 +195,7 @@ def _by_size(groups: list[Members], left: dict[str, Node], marked: Sequence[Node
 
 def target_of(statuses: Iterable[NodeGroupStatus]) -> int:
     """Return the total target size of these node groups."""
-    return sum(own.health.cloud_provider_target for own in statuses)
+    return sum(group.health.cloud_provider_target for group in statuses)
 
 
 def _take(left: dict[str, Node], nodes: Iterable[Node]) -> tuple[Node, ...]:

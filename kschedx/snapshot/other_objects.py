@@ -102,7 +102,10 @@ def custom_owners(item: Object, snapshot: Snapshot) -> Iterator[OtherObject]:
     """Yield the objects of custom kinds that own this one, as far as they were read."""
     for owner in item.metadata.owner_references:
         name = OtherObject.name_of(owner.api_version, owner.kind, owner.name)
-        found = (snapshot.get(OtherObject, f"{own}/{name}") for own in (item.namespace, "default"))
+        found = (
+            snapshot.get(OtherObject, f"{namespace}/{name}")
+            for namespace in (item.namespace, "default")
+        )
         yield from islice(filter(None, found), 1)
 
 
@@ -111,13 +114,15 @@ def without_unrelated(snapshot: Snapshot) -> tuple[Snapshot, list[OtherObject]]:
     others = snapshot.all(OtherObject)
     if not others:
         return snapshot, []
-    warned = (own.involved_object for own in snapshot.all(Event).values() if own.type == "Warning")
+    warned = (
+        event.involved_object for event in snapshot.all(Event).values() if event.type == "Warning"
+    )
     keys = {f"{about.namespace}/{about.name}" for about in warned}
     for kind in _OWNED:
         for item in snapshot.all(kind).values():
-            if any(is_custom(own.api_version) for own in item.metadata.owner_references):
+            if any(is_custom(owner.api_version) for owner in item.metadata.owner_references):
                 keys.update(map(key_of, custom_owners(item, snapshot)))
-    keys.update(key for key, own in others.items() if FAILED_PHASES.search(own.status.phase))
+    keys.update(key for key, other in others.items() if FAILED_PHASES.search(other.status.phase))
     kinds = {others[key].identity[:2] for key in keys & others.keys()}
     # Without a status, the operator of a kind that owns pods has probably not seen the object.
     keys.update(
@@ -125,5 +130,7 @@ def without_unrelated(snapshot: Snapshot) -> tuple[Snapshot, list[OtherObject]]:
     )
     kept = {k: o for k, o in others.items() if k in keys or o.status.conditions}
     dropped = [item for key, item in others.items() if key not in kept]
-    objects = {kind: own for kind, own in snapshot.objects.items() if kind is not OtherObject}
+    objects = {
+        kind: of_kind for kind, of_kind in snapshot.objects.items() if kind is not OtherObject
+    }
     return replace(snapshot, objects=objects | ({OtherObject: kept} if kept else {})), dropped

@@ -52,7 +52,7 @@ def with_annotation(item: T, key: str, value: str | Struct) -> T:
 
 
 def decode_annotation(item: Object, key: str, kind: type[V]) -> V | None:
-    """Return the JSON in an annotation as a value of this type; None if it is absent or unreadable."""
+    """Return the JSON in an annotation as a value of this type; None if absent or unreadable."""
     try:
         return json.decode(item.metadata.annotations.get(key, ""), type=kind)
     except (DecodeError, RecursionError):
@@ -107,7 +107,7 @@ class Snapshot(Record):
     Their objects are unknown even if `complete` is True.
     """
     not_asked: frozenset[str] = frozenset()
-    """Kinds that `complete` does not cover: the question did not need them, or the file is older."""
+    """Kinds that `complete` does not cover: the question needed none, or the file is older."""
     read_in: Mapping[type[Object], frozenset[str]] | None = None
     """The namespaces in which each kind was read.
 
@@ -138,14 +138,14 @@ class Snapshot(Record):
     other_config_maps: frozenset[str] = frozenset()
     """The keys of the ConfigMaps in the files whose data is not read. They are not saved."""
     assumed_nodes: int = 0
-    """For the cluster that `check --no-cluster` assumes, the number of nodes of each kind; else 0."""
+    """For the cluster that `check --no-cluster` assumes, the nodes of each kind; else 0."""
     has_what_if_changes: bool = False
     """Whether `--with` or `--without` added or removed objects.
 
     If so, the scheduler messages recorded in the snapshot may no longer apply.
     """
     as_stored: bool = False
-    """Whether all objects come straight from an API server, which has defaulted and admitted them."""
+    """Whether all objects come straight from an API server, which defaulted and admitted them."""
     notes: tuple[str, ...] = ()
     """Notes for the user from loading, such as about duplicate objects and skipped kinds."""
     warnings: tuple[str, ...] = ()
@@ -157,7 +157,7 @@ class Snapshot(Record):
     They are never saved, because they may contain secrets.
     """
     unknown: Mapping[tuple[type[Object], str], frozenset[str]] = field(default_factory=dict)
-    """The fields that the input leaves out, for each object that lacks some: `unknown_fields.py`."""
+    """The fields that the input leaves out, by object: `unknown_fields.py`."""
 
     def __post_init__(self) -> None:
         if self.read_in is None:
@@ -180,7 +180,7 @@ class Snapshot(Record):
         return self.all(kind).get(key)
 
     def never_created(self, kind: type[T]) -> dict[str, T]:
-        """Return the objects of a kind that no API server has stored, such as those of manifests."""
+        """Return a kind's objects that no API server has stored, such as those of manifests."""
         items = {} if self.as_stored else self.all(kind)
         return {key: item for key, item in items.items() if not item.metadata.uid}
 
@@ -215,7 +215,7 @@ class Snapshot(Record):
         return _unknown_by_kind(self.unknown).get(kind, frozenset())
 
     def changed_keys(self, kind: type[Object], other: Snapshot) -> list[str]:
-        """Return the keys of the objects of one kind that `other` has removed, added or replaced."""
+        """Return the keys of one kind's objects that `other` has removed, added or replaced."""
         before, after = self.all(kind), other.all(kind)
         if before is after:
             return []

@@ -19,7 +19,7 @@ def specs(items):
 
 
 def with_additions(items, main, image="app:1"):
-    """Put a sidecar before the main container, and give an init container the main one's resources."""
+    """Put a sidecar before the main container, and give an init container the same resources."""
     for spec in specs(items):
         own = {**spec["containers"][0], "name": main, "image": image}
         spec.update(containers=[SIDECAR, own], initContainers=[{**own, "name": "prepare"}])

@@ -1,4 +1,4 @@
-"""What an operator refuses, or applies in another way than by a rolling update, is never said to roll."""
+"""What an operator refuses, or applies without a rolling update, is never said to roll."""
 
 import json
 
@@ -20,7 +20,9 @@ def run(tmp_path):
         cluster, new = tmp_path / "cluster.json", tmp_path / "new.json"
         cluster.write_text(json.dumps({"kind": "List", "items": [*NODES, *items]}))
         new.write_text(json.dumps(manifest))
-        answer = ask(*arguments, *[str(new)] * bool(manifest), "-f", str(cluster), "--complete")
+        answer = ask(
+            *arguments, *([str(new)] if manifest else []), "-f", str(cluster), "--complete"
+        )
         return answer.code, " ".join((answer.out + answer.err).split())
 
     return run
@@ -144,7 +146,7 @@ def test_eck_stops_no_pod_for_a_request_above_its_limit(run):
 @pytest.mark.parametrize("is_read", [True, False])
 def test_cloudnative_pg_refuses_a_request_above_its_limit(run, is_read):
     *pods, item = postgres()
-    items = [*pods, *[item] * is_read]
+    items = [*pods, *([item] if is_read else [])]
     refusal = "spec.resources.requests.cpu is above its limit of 1"
 
     code, text = run(items, "simulate-upgrade", "cluster/pg", "--requests", "cpu=2")

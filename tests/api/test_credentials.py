@@ -80,7 +80,8 @@ def test_token_is_hidden(prefix, alphabet, length):
 DISTINCT = """
     xoxa- xoxb- xoxp- xapp-1- glpat- gldt- glrt- glptt- glcbt- glffct- glft- glimt- gloas- glsoat-
     glagent- glc_ GR1348941 AIza sha256~ hvb. hvs. sk_test_ rk_live_ sk_prod_ sk-ant- dp.pt. dt0c01.
-    sq0atp- sq0csp- PMAK- HRKU- pscale_tkn_ sntrys_ sntryu_ xkeysib- sm_aat_ sm_pat_ sm_sat_ FLWSECK-
+    sq0atp- sq0csp- PMAK- HRKU- pscale_tkn_ sntrys_ sntryu_ xkeysib- sm_aat_ sm_pat_ sm_sat_
+    FLWSECK-
     fio-u- duffel_live_ pypi-AgE
 """
 SHORT = ("SG.", "A3-abcdef-ghijk-", "dapi", "pul-", "p8e-", "s-s4t2ud-", "s-s4t2af-", "v1.0-", "s.")

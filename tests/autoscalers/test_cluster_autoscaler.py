@@ -1,4 +1,4 @@
-"""Node groups: which there are, what a new node of each has, and what the autoscaler says of them."""
+"""Node groups: which there are, what a new node of each has, and what the autoscaler says."""
 
 import json
 from collections.abc import Mapping, Sequence
@@ -59,8 +59,8 @@ CASES: dict[str, tuple[Sequence[Node], ConfigMap | None, Mapping[str, Any], str]
         [worker()],
         None,
         {},
-        "Cluster Autoscaler may or may not add a node: one of node group workers would take the pod, "
-        "but the autoscaler's status was not read",
+        "Cluster Autoscaler may or may not add a node: "
+        "one of node group workers would take the pod, but the autoscaler's status was not read",
     ),
     "a new node has no taint of its condition": (
         [worker(taints=[taint("node.kubernetes.io/disk-pressure")])],
@@ -72,7 +72,10 @@ CASES: dict[str, tuple[Sequence[Node], ConfigMap | None, Mapping[str, Any], str]
         [worker(taints=[taint("example.com/starting")])],
         status(group()),
         {},
-        "a new node would not take the pod: does not tolerate taint example.com/starting:NoSchedule",
+        (
+            "a new node would not take the pod: "
+            "does not tolerate taint example.com/starting:NoSchedule"
+        ),
     ),
     "no node is ready": (
         [worker(unschedulable=True)],

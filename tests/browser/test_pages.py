@@ -1,4 +1,7 @@
-"""Pages in a real browser. To run it: `npm ci --ignore-scripts` in this folder, and Chromium on PATH."""
+"""Pages in a real browser.
+
+To run it: `npm ci --ignore-scripts` in this folder, and Chromium on PATH.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,9 @@ COMMANDS = {
     "why": "why prod/api-7 -f example:pending",
     "pending": f"why -f {HOSTILE / 'markup.json'}",
     "upgrade": "simulate-upgrade sts/db -f example:upgrade",
-    "drain": "simulate-drain worker-1 --ignore-daemonsets --delete-emptydir-data -f example:pending",
+    "drain": (
+        "simulate-drain worker-1 --ignore-daemonsets --delete-emptydir-data -f example:pending"
+    ),
 }
 
 

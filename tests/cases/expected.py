@@ -1,4 +1,4 @@
-"""What each case must show: the cause in the first three lines, and the fix that its report names."""
+"""What each case must show: the cause in the first three lines, and its report's fix."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
@@ -185,7 +185,10 @@ EXPECTED: Final[dict[str, Expected]] = {
         "placement-excludes-all",
         ("n1, is low on disk space", "condition DiskPressure=True"),
         shows=(
-            "once the node has recovered; a toleration would put the pod on a node that does not work",
+            (
+                "once the node has recovered; "
+                "a toleration would put the pod on a node that does not work"
+            ),
         ),
         spares=("add-toleration", "remove-taint"),
     ),
@@ -292,7 +295,10 @@ EXPECTED: Final[dict[str, Expected]] = {
         ("its volume is on node4", "node2", "Claim log"),
         fixes=("drop-node-selector",),
         shows=(
-            "the pod's own rules allow node2, but the volume of claim default/log is only accessible from node4",
+            (
+                "the pod's own rules allow node2, "
+                "but the volume of claim default/log is only accessible from node4"
+            ),
         ),
     ),
     "v08-volume-in-the-zone-of-the-control-plane": Expected(
@@ -386,7 +392,10 @@ EXPECTED: Final[dict[str, Expected]] = {
         "waiting-for-terminating",
         ("it fits n2 once pod solo-old has terminated",),
         shows=(
-            "the pod matches its own affinity rule, but must now run next to default/solo-old on n1",
+            (
+                "the pod matches its own affinity rule, "
+                "but must now run next to default/solo-old on n1"
+            ),
         ),
     ),
     "a04-after-the-twin-is-gone": Expected(
@@ -479,7 +488,10 @@ EXPECTED: Final[dict[str, Expected]] = {
         "preemption-will-help",
         ("requests 1 cpu, and n1 has none free",),
         shows=(
-            "would evict default/web-2 (priority 0) on n1, or others there that started at the same time",
+            (
+                "would evict default/web-2 (priority 0) on n1, "
+                "or others there that started at the same time"
+            ),
             "default/web-1 may be evicted instead: equal priority and start time",
         ),
     ),

@@ -1,4 +1,4 @@
-"""Why Volcano lets a job wait: each symptom, with its true cause in the first sentence and the fix."""
+"""Why Volcano lets a job wait: each symptom, with its true cause first, and the fix."""
 
 from collections.abc import Callable
 from dataclasses import dataclass
@@ -53,7 +53,10 @@ EXPECTED: Final[dict[str, Expected]] = {
     ),
     "cluster-promised-to-others": Expected(
         "waits: the cluster has too little cpu left to promise it",
-        story="Volcano can promise 12 cpu more, admitted gangs that still wait ask for 10, and this one needs 4.",
+        story=(
+            "Volcano can promise 12 cpu more, admitted gangs that still wait ask for 10, "
+            "and this one needs 4."
+        ),
         fixes=("add-node", "suspend-job"),
         shows=("vcctl job suspend -n ml -N first",),
         target="vcjob/train",

@@ -1,4 +1,4 @@
-"""`--to` and `check` do what `kubectl apply` does, as recorded on a real control plane of 1.35.4."""
+"""`--to` and `check` do what `kubectl apply` does, as recorded on a control plane of 1.35.4."""
 
 import json
 from pathlib import Path

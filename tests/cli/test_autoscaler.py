@@ -328,7 +328,9 @@ def test_karpenter_and_cluster_autoscaler_are_both_considered(
 
 SELECTORS = {
     "kubernetes.io/hostname": "using label kubernetes.io/hostname is not allowed",
-    "karpenter.sh/nodepool": "requires karpenter.sh/nodepool in (x), but the NodePool has (default)",
+    "karpenter.sh/nodepool": (
+        "requires karpenter.sh/nodepool in (x), but the NodePool has (default)"
+    ),
 }
 
 

@@ -1,4 +1,4 @@
-"""`kschedx check` passes nothing that it did not check: folders, kustomizations, charts, patches."""
+"""`kschedx check` passes nothing unchecked: folders, kustomizations, charts, patches."""
 
 from __future__ import annotations
 
@@ -155,7 +155,8 @@ def test_plain_manifests_are_checked_beside_unrendered_overlays(
         "error[not-rendered]: 3 objects are not checked: the manifests must be rendered first\n"
         "  --> apps/shop/Chart.yaml:1:1  Helm chart apps/shop\n"
         "        helm template apps/shop | kschedx check - -f cluster.yaml\n"
-        "  --> apps/web/overlays/prod/kustomization.yaml:1:1  kustomization apps/web/overlays/prod\n"
+        "  --> apps/web/overlays/prod/kustomization.yaml:1:1  "
+        "kustomization apps/web/overlays/prod\n"
         "        kustomize build apps/web/overlays/prod | kschedx check - -f cluster.yaml\n"
         "  --> apps/web/overlays/test/Kustomization:1:1  kustomization apps/web/overlays/test\n"
         "        kustomize build apps/web/overlays/test | kschedx check - -f cluster.yaml\n"

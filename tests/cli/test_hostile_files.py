@@ -35,7 +35,9 @@ COMMANDS = {
     },
     "recorded messages": "verify -f accepted-by-the-server.json",
     "a workload of another scheduler": "simulate-upgrade --all -f other-scheduler.yaml",
-    "its new version": "simulate-upgrade sts/db -f other-scheduler.yaml --to other-scheduler-new.yaml",
+    "its new version": (
+        "simulate-upgrade sts/db -f other-scheduler.yaml --to other-scheduler-new.yaml"
+    ),
     "a scheduler called /": "simulate-upgrade --all -f scheduler-name.json",
     "a pod whose scheduler is called /": "why -f scheduler-name.json",
 }

@@ -1,4 +1,4 @@
-"""Text that anyone may write into a cluster stays data: in a terminal, a CI log, a shell and a page."""
+"""Text from a cluster stays data: in a terminal, a CI log, a shell and a page."""
 
 import ast
 import json
@@ -153,7 +153,7 @@ def test_completion_offers_no_name_that_a_shell_would_evaluate(cluster: str) -> 
 
 @pytest.mark.slow
 def test_every_command_is_built_from_arguments() -> None:
-    """kschedx.fixes.commands quotes them; a command with a name in it must not be glued together."""
+    """kschedx.fixes.commands quotes them; a command with a name must not be glued together."""
     glued = []
     for path in Path(kschedx.__file__).parent.rglob("*.py"):
         text = path.read_text()

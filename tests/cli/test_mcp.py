@@ -29,7 +29,8 @@ kind: Pod
 metadata: {name: large, namespace: prod}
 spec:
   containers:
-    - {name: main, image: web, env: [{name: TOKEN, value: s3cret}], resources: {requests: {cpu: 99}}}
+    - {name: main, image: web, env: [{name: TOKEN, value: s3cret}],
+       resources: {requests: {cpu: 99}}}
 """
 EVERY_TOOL: Final[dict[str, dict[str, Any]]] = {
     "pending": {},
@@ -173,8 +174,8 @@ def test_errors_are_one_sentence_with_a_code() -> None:
         ),
         (
             True,
-            "Error executing tool check: error[not-yaml]: manifests, line 2: not YAML: did not find "
-            "expected ',' or ']'",
+            "Error executing tool check: error[not-yaml]: manifests, line 2: "
+            "not YAML: did not find expected ',' or ']'",
         ),
         (
             True,

@@ -34,7 +34,7 @@ class Secrets:
     """Makes a secret for each field, and finds the fields whose secrets are in a text."""
 
     def __init__(self, before: str = "", after: str = "", *, digits: bool = False) -> None:
-        """`before` and `after` surround each secret; `digits`: it consists of nothing but digits."""
+        """`before` and `after` surround each secret; `digits`: it has only digits."""
         self._shape = ("{:08}731" if digits else f"{before}qz{{}}zq{after}").format
         self._find = re.compile(r"(\d{8})731" if digits else r"qz(\d+)zq")
         self._digits = digits

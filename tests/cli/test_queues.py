@@ -37,10 +37,22 @@ def test_queues_command_lists_each_queue(capsys: pytest.CaptureFixture[str]) -> 
         "3 queues: 2 PodGroups run, 1 waits",
         "Volcano 1.15",
         "",
-        "  queue     weight  resource  deserved  allocated  requested  at most  running  waiting  pending",
-        "  default        1  -                                                        0        0        0",
-        "  prod           3  cpu              8          6          8       12        1        0        0",
-        "  research       1  cpu              4          3          5       12        1        1        0",
+        (
+            "  queue     weight  resource  deserved  allocated  requested  "
+            "at most  running  waiting  pending"
+        ),
+        (
+            "  default        1  -                                                        "
+            "0        0        0"
+        ),
+        (
+            "  prod           3  cpu              8          6          "
+            "8       12        1        0        0"
+        ),
+        (
+            "  research       1  cpu              4          3          "
+            "5       12        1        1        0"
+        ),
     ]
 
 

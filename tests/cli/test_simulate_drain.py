@@ -1,4 +1,4 @@
-"""`kschedx simulate-drain` and `simulate-upgrade --nodes`: options, exit codes, errors and fixes."""
+"""`kschedx simulate-drain` and `simulate-upgrade --nodes`: options, exit codes, errors, fixes."""
 
 import json
 from pathlib import Path
@@ -164,8 +164,9 @@ def test_report_names_workloads_and_proposes_simulated_fixes(ask: Any) -> None:
     _, out, _ = ask("strict", "simulate-drain", "n1")
 
     assert flat(out).startswith(
-        "The drain of n1 would get stuck: PodDisruptionBudget default/web never allows an eviction. "
-        "With minAvailable 2 and 2 pods, it keeps 2 pods of Deployment default/web on n1."
+        "The drain of n1 would get stuck: PodDisruptionBudget default/web never allows an "
+        "eviction. With minAvailable 2 and 2 pods, "
+        "it keeps 2 pods of Deployment default/web on n1."
     )
     assert " --complete -q --fix 1\n" in out
 

@@ -86,7 +86,8 @@ def test_snapshot_without_a_kubeconfig_is_an_error(tmp_path: Path, capsys: Captu
     assert capsys.readouterr() == (
         "",
         "error[no-cluster]: no kubeconfig, and this is not a pod with a service account\n"
-        "hint: -f FILE reads a snapshot, -f example:pending an example; --kubeconfig PATH names a cluster\n",
+        "hint: -f FILE reads a snapshot, -f example:pending an example; "
+        "--kubeconfig PATH names a cluster\n",
     )
 
 

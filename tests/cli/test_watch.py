@@ -202,8 +202,8 @@ def test_watch_prints_one_line_for_each_change() -> None:
 
     assert list(after.changes_since(before)) == [
         "dev Deployment/web: No pod is Pending.",
-        "team Deployment/web: 2 pods are Pending: insufficient cpu. One more node would help for 1 of "
-        "them.",
+        "team Deployment/web: 2 pods are Pending: insufficient cpu. "
+        "One more node would help for 1 of them.",
     ]
 
 

@@ -46,7 +46,10 @@ REFUSED: dict[str, tuple[tuple[str, ...], int, str]] = {
     "no such node": (
         (*API_7, "--node", "worker-9"),
         3,
-        "error[no-such-node]: no node worker-9\nhint: did you mean worker-5, worker-4 or worker-3?\n",
+        (
+            "error[no-such-node]: no node worker-9\nhint: "
+            "did you mean worker-5, worker-4 or worker-3?\n"
+        ),
     ),
     "no such file": (
         ("why", "-f", "/no/such/file"),
@@ -177,7 +180,7 @@ def test_devices_follow_their_pods_in_a_what_if(
 def test_the_closest_node_for_a_request_for_all_devices_has_some(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    """A node without devices lacks none of its own, but is further away than one whose are in use."""
+    """A node without devices lacks none of its own, but is further away than one with used ones."""
     claim = tmp_path / "claim.yaml"
     claim.write_text(
         "{apiVersion: resource.k8s.io/v1, kind: ResourceClaim, metadata: {name: training, "

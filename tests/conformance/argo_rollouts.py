@@ -1,4 +1,4 @@
-"""Cases of Argo Rollouts' judge, answered: `python -m tests.conformance.argo_rollouts < cases.jsonl`.
+"""Answers Argo Rollouts' cases: `python -m tests.conformance.argo_rollouts < cases.jsonl`.
 
 The simulated controllers of Rollouts and ReplicaSets do all scaling. As in the judge, one node has
 `room` cpus, pods start and vanish at once, and the clock moves only when nothing else does.
@@ -69,7 +69,7 @@ def version(item: Workload) -> str:
 
 
 class OneNode(World):
-    """A simulated cluster that records each new size of a ReplicaSet, and has the judge's kubelet."""
+    """A simulated cluster that records each ReplicaSet's sizes, and has the judge's kubelet."""
 
     def __init__(self) -> None:
         release = parse_release("1.35")
@@ -103,7 +103,7 @@ class OneNode(World):
 
 
 def settle(world: OneNode, owner: Owner, room: float, *, promote: bool) -> None:
-    """Run the controllers, then the pods, then a person and then the clock, until nothing changes."""
+    """Run the controllers, the pods, a person and then the clock, until nothing changes."""
     controller = controller_of(world, owner)
     quiet, before = 0, None
     while quiet < TICKS_UNTIL_REST:

@@ -1,4 +1,4 @@
-"""Recorded drains and node upgrades, simulated: `python -m tests.conformance.drains < drains.jsonl`.
+"""Simulates recorded drains and upgrades: `python -m tests.conformance.drains < drains.jsonl`.
 
 Read of a record are its id, before, taken_at and action.
 """
@@ -80,7 +80,7 @@ def maintenance_of(record: Mapping[str, Any], version: str) -> Maintenance:
 
 
 def _flags(words: Sequence[str]) -> dict[str, str]:
-    """Return the value of each flag of kubectl, written with "=" or as two words, unless it is false."""
+    """Return each value of kubectl's flags, written with "=" or as two words, unless false."""
     flags, name = {}, ""
     for word in words:
         if word.startswith("-"):

@@ -1,4 +1,4 @@
-"""The messages of Karpenter's events, made from the replay's reasons, and the judge's names for them.
+"""The messages of Karpenter's events, made from the replay's reasons, and their names in the judge.
 
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/{nodeclaim,topology,
 scheduler}.go, pkg/scheduling/{requirements,taints}.go, pkg/utils/resources/resources.go (v1.15.0).
@@ -92,8 +92,8 @@ def _no_domain(reason: NoDomain) -> str:
     if len(shown) > _MAX_COUNTS_SHOWN:
         counts += f" and {len(shown) - _MAX_COUNTS_SHOWN} other(s)"
     return (
-        f"unsatisfiable topology constraint for {reason.rule}, key={reason.label} "
-        f"(counts = {counts}, podDomains = {reason.pod_domains}, nodeDomains = {reason.node_domains}"
+        f"unsatisfiable topology constraint for {reason.rule}, key={reason.label} (counts = "
+        f"{counts}, podDomains = {reason.pod_domains}, nodeDomains = {reason.node_domains}"
     )
 
 

@@ -154,7 +154,10 @@ def _misfit(own: Misfit) -> str:
             )
         case QuotaInUse(flavor, resource):
             missing = _amount(resource, own.missing)
-            return f"insufficient unused quota for {resource} in flavor {flavor}, {missing} more needed"
+            return (
+                f"insufficient unused quota for {resource} in flavor {flavor}, "
+                f"{missing} more needed"
+            )
         case FlavorTaint(flavor, taint):
             fields = f"{taint.key} {taint.value} {taint.effect} <nil>"
             return f"untolerated taint {{{fields}}} in flavor {flavor}"

@@ -1,7 +1,8 @@
 """Would a new node of a group take the pod? Compares the answers with the real kube-scheduler's.
 
-`python -m tests.conformance.node_groups CASES VERDICTS [RECORD]`; tests/judges/kube_scheduler/blank_node.py makes the
-cases. RECORD keeps them with what the scheduler said of the new node.
+`python -m tests.conformance.node_groups CASES VERDICTS [RECORD]`;
+tests/judges/kube_scheduler/blank_node.py makes the cases. RECORD keeps them with what the scheduler
+said of the new node.
 """
 
 import gzip

@@ -1,8 +1,9 @@
 """Recorded rollouts, simulated: `python -m tests.conformance.rollouts < rollouts.jsonl`.
 
-Read of a record are its id, workload, patch, before, taken_at and assume; a patch that is a list is applied
-one after the other, each after the world stood still. Our own records may also hold "also" (other
-workloads patched in the same moment) and "arrives" (a pod that comes when another has stopped).
+Read of a record are its id, workload, patch, before, taken_at and assume; a patch that is a list is
+applied one after the other, each after the world stood still. Our own records may also hold "also"
+(other workloads patched in the same moment) and "arrives" (a pod that comes when another has
+stopped).
 """
 
 import argparse
@@ -137,7 +138,7 @@ def ends(
 
 
 def every_order(most: int) -> Iterator[Choices]:
-    """Choices for one run after the other; each must have been used before the next is asked for."""
+    """Choices for one run after the other; each must be used before the next is asked for."""
     queue = deque([Choices(), Choices(last=True)])
     seen: set[tuple[int, ...]] = set()
     for _ in range(most):

@@ -45,7 +45,10 @@ def scheduler_of(family, case):
 
 
 def screens(family, case):
-    """Yield the overview, and the answer for each pod. Fixes are searched for the case's own pod."""
+    """Yield the overview, and the answer for each pod.
+
+    Fixes are searched for the case's own pod.
+    """
     setup = set_up(scheduler_of(family, case))
     objects = [msgspec.Raw(json.dumps(item).encode()) for item in case["objects"]]
     snapshot = snapshot_from_objects(objects, setup.server)

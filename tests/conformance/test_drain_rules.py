@@ -1,6 +1,7 @@
 """What kubectl drain, disruption budgets and the scheduler do to each other, rule by rule.
 
-Each test looks into the simulation of a recorded drain; that all of them end alike is checked elsewhere.
+Each test looks into the simulation of a recorded drain; that all of them end alike is checked
+elsewhere.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Every recorded drain and node upgrade ends in the simulation as it ended on the real control plane."""
+"""Every recorded drain and node upgrade ends in the simulation as on the real control plane."""
 
 import gzip
 import json

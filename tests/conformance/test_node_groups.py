@@ -1,4 +1,4 @@
-"""Whether a new node of a group takes the pod: the real kube-scheduler has said so for each case."""
+"""Whether a new node of a group takes the pod: the real kube-scheduler has judged each case."""
 
 from pathlib import Path
 

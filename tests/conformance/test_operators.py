@@ -1,4 +1,4 @@
-"""The pods that `check` derives and the patches that fixes print, against records of the real operators."""
+"""The pods that `check` derives and the patches of fixes, against records of real operators."""
 
 from collections import Counter
 from pathlib import Path

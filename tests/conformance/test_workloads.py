@@ -1,4 +1,4 @@
-"""Rollouts, derived pods and patches of OpenKruise and LeaderWorkerSet are as the real ones were."""
+"""Rollouts, derived pods and patches of OpenKruise and LeaderWorkerSet equal the real ones."""
 
 import gzip
 import json

@@ -1,7 +1,7 @@
 """Outcomes in the form of the real Volcano: `python -m tests.conformance.volcano < cases.jsonl`.
 
-A case is {"id", "conf": text, "cycles": number, "objects": [...]}: a complete snapshot of stored objects.
-Between two cycles, pods that were bound run and evicted ones leave.
+A case is {"id", "conf": text, "cycles": number, "objects": [...]}: a complete snapshot of stored
+objects. Between two cycles, pods that were bound run and evicted ones leave.
 """
 
 import copy

@@ -1,4 +1,4 @@
-"""Messages in the wording of current releases are recognized, also after a snapshot reduced them."""
+"""Messages in the wording of current releases are recognized, also after they were reduced."""
 
 import pytest
 

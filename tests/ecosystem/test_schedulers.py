@@ -10,8 +10,8 @@ from tests.ecosystem.clouds import Asker, full_node, pending, pod_spec
 GKE = "gke.io/optimize-utilization-scheduler"
 ON_GKE = full_node("n1", {"cloud.google.com/gke-nodepool": "default-pool"})
 NO_ROOM = (
-    "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: 0/1 nodes "
-    "are available: 1 No preemption victims found for incoming pod."
+    "0/1 nodes are available: 1 Insufficient cpu. no new claims to deallocate, preemption: "
+    "0/1 nodes are available: 1 No preemption victims found for incoming pod."
 )
 SITUATIONS = {
     # the name, the pod's cpu, the recorded message

@@ -43,13 +43,19 @@ DEVICE_CAUSES: Final = [
     ),
     says(
         NoDevices(("ml/gpu",), classes=("gpu",), requests=(GPUS,)),
-        "needs 2 devices of class gpu, but the node has 3 devices: 2 in use by ml/old; 1 free; 2 needed",
+        (
+            "needs 2 devices of class gpu, but the node has 3 devices: "
+            "2 in use by ml/old; 1 free; 2 needed"
+        ),
         "too few devices of class gpu",
         "3 devices: 2 in use by ml/old; 1 free; 2 needed",
     ),
     says(
         NoDevices(("ml/gpu",), ("example.com/nic",), ("gpu",), requests=(GPUS, NIC)),
-        "needs 2 devices of class gpu and 1 example.com/nic, but on the node request gpus finds 3 devices: 2 in use by ml/old; 1 free; 2 needed",
+        (
+            "needs 2 devices of class gpu and 1 example.com/nic, "
+            "but on the node request gpus finds 3 devices: 2 in use by ml/old; 1 free; 2 needed"
+        ),
         "too few devices of class gpu and example.com/nic",
         "request gpus finds 3 devices: 2 in use by ml/old; 1 free; 2 needed",
     ),
@@ -78,7 +84,10 @@ DEVICE_CAUSES: Final = [
     ),
     says(
         DeviceNotReady("ml/gpu", "d/p/gpu-0", "Attached", failed=False),
-        "condition Attached of device d/p/gpu-0 of ResourceClaim ml/gpu did not become true in time",
+        (
+            "condition Attached of device d/p/gpu-0 of ResourceClaim "
+            "ml/gpu did not become true in time"
+        ),
         "condition Attached of device d/p/gpu-0 of claim ml/gpu did not become true in time",
     ),
     says(
@@ -88,7 +97,10 @@ DEVICE_CAUSES: Final = [
     ),
     says(
         LeftoverClaim("ml/p-extended-resources-x"),
-        "ResourceClaim ml/p-extended-resources-x is left from an earlier attempt to schedule the pod",
+        (
+            "ResourceClaim ml/p-extended-resources-x is left from an "
+            "earlier attempt to schedule the pod"
+        ),
         "claim ml/p-extended-resources-x is left from an earlier attempt to schedule the pod",
     ),
     says(
@@ -138,7 +150,10 @@ DEVICE_CAUSES: Final = [
     ),
     says(
         RequestNotSupported("ml/gpu", "one", "DRAPrioritizedList"),
-        "request one of ResourceClaim ml/gpu is not supported: feature gate DRAPrioritizedList is off",
+        (
+            "request one of ResourceClaim ml/gpu is not supported: "
+            "feature gate DRAPrioritizedList is off"
+        ),
         "request one of claim ml/gpu is not supported: feature gate DRAPrioritizedList is off",
     ),
     says(
@@ -168,8 +183,14 @@ DEVICE_CAUSES: Final = [
     ),
     says(
         ConstraintBlocksAll("ml/gpu", "all", "d/p/gpu-0"),
-        "request all of ResourceClaim ml/gpu needs all devices, but a constraint of the claim excludes d/p/gpu-0",
-        "request all of claim ml/gpu needs all devices, but a constraint of the claim excludes d/p/gpu-0",
+        (
+            "request all of ResourceClaim ml/gpu needs all devices, "
+            "but a constraint of the claim excludes d/p/gpu-0"
+        ),
+        (
+            "request all of claim ml/gpu needs all devices, "
+            "but a constraint of the claim excludes d/p/gpu-0"
+        ),
     ),
     says(
         TooManyDevices("ml/gpu", "more", 13, 20, 32),
@@ -183,7 +204,13 @@ DEVICE_CAUSES: Final = [
     ),
     says(
         CapacityNotCountable("ml/gpu", "one", "d/p/gpu-0", "memory", "capacity value is negative"),
-        "memory of device d/p/gpu-0 cannot be counted for request one of ResourceClaim ml/gpu: capacity value is negative",
-        "memory of device d/p/gpu-0 cannot be counted for request one of claim ml/gpu: capacity value is negative",
+        (
+            "memory of device d/p/gpu-0 cannot be counted for request one of ResourceClaim ml/gpu: "
+            "capacity value is negative"
+        ),
+        (
+            "memory of device d/p/gpu-0 cannot be counted for request one of claim ml/gpu: "
+            "capacity value is negative"
+        ),
     ),
 ]

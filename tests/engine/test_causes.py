@@ -287,7 +287,10 @@ CASES = [
     ),
     says(
         ClaimNotBound("prod/c", "now", class_exists=True),
-        "PersistentVolumeClaim prod/c is not bound yet, although StorageClass now binds immediately",
+        (
+            "PersistentVolumeClaim prod/c is not bound yet, "
+            "although StorageClass now binds immediately"
+        ),
         "claim prod/c is not bound",
     ),
     says(

@@ -1,4 +1,4 @@
-"""Every command with a scheduler that is not kube-scheduler: it answers with that one, or says that it cannot."""
+"""Every command answers with a scheduler other than kube-scheduler, or says that it cannot."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""A filter that reads a pod's labels and declares nothing: `why` and a played rollout agree about it."""
+"""A filter that reads a pod's labels and declares nothing: `why` and a rollout agree."""
 
 from collections.abc import Iterator, Mapping
 from typing import Any, ClassVar

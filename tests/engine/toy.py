@@ -1,4 +1,4 @@
-"""A scheduler that has nothing in common with kube-scheduler but the contract: two rules, its own words.
+"""A scheduler that shares only the contract with kube-scheduler: two rules, its own words.
 
 It seats pods: a pod takes a node of its own row, and only an empty one.
 """

@@ -1,4 +1,4 @@
-"""What nodes would refuse once the rejection of the pod itself is mended; never part of the verdict."""
+"""What nodes would refuse once the pod itself is accepted; never part of the verdict."""
 
 from typing import Any
 
@@ -86,7 +86,10 @@ SUPPOSED: dict[str, tuple[tuple[Object, ...], str]] = {
     ),
     "a claim that does not exist": (
         (node("n1"), using("a", cpu="9")),
-        "once the claim exists and is bound, the only node would still reject the pod: insufficient cpu",
+        (
+            "once the claim exists and is bound, the only node would still reject the pod: "
+            "insufficient cpu"
+        ),
     ),
     "a claim on its way out": (
         (node("n1"), GOING, volume("v"), using("a")),
@@ -107,8 +110,8 @@ SUPPOSED: dict[str, tuple[tuple[Object, ...], str]] = {
     ),
     "a device class is missing as well": (
         (node("n1"), UNBOUND, GPU_CLAIM, using("a", spec=WITH_GPU)),
-        "once claim default/a is bound and claim default/gpu names a DeviceClass that exists, n1 would "
-        "fit if it has the devices",
+        "once claim default/a is bound and claim default/gpu names a DeviceClass that exists, "
+        "n1 would fit if it has the devices",
     ),
 }
 UNREADABLE = {

@@ -22,8 +22,9 @@ PAGE = Path(__file__).parents[2] / "docs" / "causes.md"
 INTRODUCTION = """\
 # Causes
 
-Each answer of `why` has one diagnosis. Its code is `explanations[].diagnosis.code` in `-o json`, and never changes.
-If several diagnoses apply, kschedx tells the most specific one. `make generated` writes this page from the code.
+Each answer of `why` has one diagnosis. Its code is `explanations[].diagnosis.code` in `-o json`,
+and never changes. If several diagnoses apply, kschedx tells the most specific one. `make generated`
+writes this page from the code.
 """
 GROUPS = {
     "capacity": "Too little capacity",
@@ -41,11 +42,13 @@ GROUPS = {
 """The heading for each folder of diagnoses."""
 NOTES = {
     "workloads": """\
-A workload, or any other object that `why` is asked about, gets one of these, whether or not it has Pending pods. Its code is
-`workload.diagnosis.code`. An unbound claim that no pod uses gets the diagnosis of a pod that would use it.
+A workload, or any other object that `why` is asked about, gets one of these, whether or not it has
+Pending pods. Its code is `workload.diagnosis.code`. An unbound claim that no pod uses gets the
+diagnosis of a pod that would use it.
 """,
     "kueue": """\
-A workload that waits for [Kueue](kueue.md) gets one of these. Its code is `admissions[].diagnosis.code`.
+A workload that waits for [Kueue](kueue.md) gets one of these. Its code is
+`admissions[].diagnosis.code`.
 """,
 }
 WHY = [name for name, question in QUESTIONS.items() if question[0] == "why"]
@@ -79,7 +82,10 @@ def admission_examples():
 
 @cache
 def workload_examples():
-    """Return the first answer about a workload with each code. Those without Pending pods come first."""
+    """Return the first answer about a workload with each code.
+
+    Those without Pending pods come first.
+    """
     names = (name for name in WHY if name.startswith("reports/"))
     pasted = ("why", "deploy/shop/web", "-f", str(FIXTURES / "pasted" / "refused-1.34.txt"))
     outputs = [answer_to(name, "--no-fixes", "-o", "json").out for name in names]

@@ -94,9 +94,9 @@ def test_added_rule_is_traced_and_not_fixed_in_the_template(rule: str) -> None:
 
     assert answer.diagnosis.story[-1] == (f"Its {rule} is not in the template of ReplicaSet web.")
     assert (
-        f"Check whether a webhook or policy adds the {rule}. If so, change that, and recreate the pod"
-        in [fix.message for fix in answer.fixes.items]
-    )
+        f"Check whether a webhook or policy adds the {rule}. "
+        "If so, change that, and recreate the pod"
+    ) in [fix.message for fix in answer.fixes.items]
     assert template_changes(answer) == []
 
 

@@ -1,4 +1,4 @@
-"""The pods of custom workload kinds are compared with their templates, as those of built-in kinds are."""
+"""The pods of custom workload kinds are compared with their templates, like built-in ones."""
 
 from typing import Any
 

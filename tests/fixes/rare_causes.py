@@ -1,4 +1,4 @@
-"""Clusters in which a pod waits for the rarer causes, drawn as those of tests/judges/kube_scheduler/generate are:
+"""Clusters with the rarer causes, drawn like those of tests/judges/kube_scheduler/generate:
 a pod to be near that is in the way of preemption, a zone full of newer pods, missing labels, no
 slots near the right neighbour.
 """

@@ -1,4 +1,4 @@
-"""Pods that a real API server refused get the same tested fixes from why, check and simulate-upgrade."""
+"""Pods that a real API server refused get the same fixes from why, check and simulate-upgrade."""
 
 import gzip
 import json
@@ -118,7 +118,7 @@ def test_full_quota_gets_a_lower_request_unless_that_is_less_than_half(
         "status": {**hard, "used": {"requests.cpu": "1600m"}},
     }
     file = tmp_path / "cluster.json"
-    file.write_text(json.dumps([*[node("n1", "9")] * with_nodes, *web, quota]))
+    file.write_text(json.dumps([*([node("n1", "9")] if with_nodes else []), *web, quota]))
 
     report = json.loads(ask("why", "deploy/web", "-f", str(file), "--complete", "-o", "json").out)
 

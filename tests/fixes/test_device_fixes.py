@@ -60,7 +60,10 @@ def test_a_selector_of_a_class_is_changed_in_place() -> None:
     )
 
     assert messages == [
-        "put has(device.attributes['gpu.example.com'].model) && before the selector of DeviceClass gpu"
+        (
+            "put has(device.attributes['gpu.example.com'].model) && "
+            "before the selector of DeviceClass gpu"
+        )
     ]
     assert commands[0].startswith("kubectl patch deviceclass gpu --type=json -p ")
 

@@ -160,8 +160,8 @@ def test_screen_names_the_deliverer_once(tmp_path: Path) -> None:
         (
             owned_by("example.com/v1", "Cluster", "main", controller=False),
             None,
-            "Set this in the custom resource Cluster main, which owns the StatefulSet and may undo a patch. "
-            "kschedx does not know which field of Cluster main does that.",
+            "Set this in the custom resource Cluster main, which owns the StatefulSet and may undo "
+            "a patch. kschedx does not know which field of Cluster main does that.",
         ),
         (
             {},
@@ -174,7 +174,10 @@ def test_screen_names_the_deliverer_once(tmp_path: Path) -> None:
                 "labels": {"strimzi.io/pool-name": "brokers"},
                 **owned_by("core.strimzi.io/v1", "StrimziPodSet", "bus-brokers"),
             },
-            "Set this in KafkaNodePool brokers, which owns the pod. Its operator is known only from its source. The field is spec.resources.",
+            (
+                "Set this in KafkaNodePool brokers, which owns the pod. "
+                "Its operator is known only from its source. The field is spec.resources."
+            ),
         ),
     ],
 )

@@ -208,7 +208,7 @@ def test_new_node_of_a_drain_gets_the_pod_of_a_daemon_set_only_once(run):
 
 
 def changed(items, **parts):
-    """Return a workload and its pods, with these values merged into the workload's spec or status."""
+    """Return a workload and its pods, with these values merged into its spec or status."""
     first, *others = items
     return [first | {key: first.get(key, {}) | part for key, part in parts.items()}, *others]
 

@@ -50,7 +50,7 @@ PORT = {"containers": [{"name": "main", "ports": [{"containerPort": 80, "hostPor
 
 
 def fixes(*objects: Object) -> list[str]:
-    """The fixes for the pod "wanted" with the nodes that they give, in order; then what to avoid."""
+    """The fixes for the pod "wanted" with their nodes, in order; then what to avoid."""
     found = fixes_for(*objects)
     fixes = [f"{fix.message} -> {', '.join(fix.nodes)}" for fix in found.items if fix.replayed]
     return [*fixes, *(f"don't {fix.message}: {fix.harm}" for fix in found.avoid)]
@@ -66,7 +66,10 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         [
             "add one node like a (4 cpu, 8Gi) -> new-like-a",
             "lower container main's cpu request from 2 to 1500m -> a",
-            "don't use a new PriorityClass of value 10: it would evict default/other, which nothing recreates",
+            (
+                "don't use a new PriorityClass of value 10: "
+                "it would evict default/other, which nothing recreates"
+            ),
         ],
     ),
     "more changes that lower the request further are no other way": (
@@ -91,7 +94,10 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         ),
         [
             "add one node like a (2 cpu, 8Gi) -> new-like-a",
-            "don't use a new PriorityClass of value 2: it would evict default/other, which nothing recreates",
+            (
+                "don't use a new PriorityClass of value 2: "
+                "it would evict default/other, which nothing recreates"
+            ),
         ],
     ),
     "a class whose pods evict nobody is no help": (
@@ -104,7 +110,10 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         [
             "add one node like a (4 cpu, 8Gi) -> new-like-a",
             "lower container main's cpu request from 2 to 1500m -> a",
-            "don't use a new PriorityClass of value 10: it would evict default/other, which nothing recreates",
+            (
+                "don't use a new PriorityClass of value 10: "
+                "it would evict default/other, which nothing recreates"
+            ),
         ],
     ),
     "a higher priority that takes reserved room does harm": (
@@ -116,7 +125,10 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         ),
         [
             "add one node like a (4 cpu, 8Gi) -> new-like-a",
-            "don't use a new PriorityClass of value 6: it would take the room reserved for default/next",
+            (
+                "don't use a new PriorityClass of value 6: "
+                "it would take the room reserved for default/next"
+            ),
         ],
     ),
     "no node can have an invalid label": (
@@ -151,8 +163,14 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
             "add one node like a (4 cpu, 8Gi) -> new-like-a",
             "move default/other from a to b -> a",
             "tolerate dedicated=db:NoSchedule -> b",
-            "don't lower container main's cpu request from 4 to 1: it would get less than half of what it asks for",
-            "don't remove taint dedicated=db:NoSchedule from b: every pod could then use a node that is reserved",
+            (
+                "don't lower container main's cpu request from 4 to 1: "
+                "it would get less than half of what it asks for"
+            ),
+            (
+                "don't remove taint dedicated=db:NoSchedule from b: "
+                "every pod could then use a node that is reserved"
+            ),
         ],
     ),
     "a pod with a controller that would come back is left alone": (
@@ -163,7 +181,10 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         ),
         [
             "add one node like a (4 cpu, 8Gi) -> new-like-a",
-            "don't lower container main's cpu request from 4 to 1: it would get less than half of what it asks for",
+            (
+                "don't lower container main's cpu request from 4 to 1: "
+                "it would get less than half of what it asks for"
+            ),
         ],
     ),
     "a node selector is dropped, or the node labelled": (
@@ -253,7 +274,10 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
             pod("wanted", spec={"affinity": NEAR_DB, "preemptionPolicy": "Never"}),
         ),
         [
-            "widen the required affinity to pods matching app=db from kubernetes.io/hostname to topology.kubernetes.io/zone -> b",
+            (
+                "widen the required affinity to pods matching app=db from kubernetes.io/hostname "
+                "to topology.kubernetes.io/zone -> b"
+            ),
             "raise the kubelet's maxPods on a from 1 to 2 -> a",
         ],
     ),
@@ -303,7 +327,10 @@ CASES: dict[str, tuple[Sequence[Object], list[str]]] = {
         ),
         [
             f"change the topologyKey {ZONE} to {BETA_ZONE} -> a, b",
-            "set whenUnsatisfiable: ScheduleAnyway in the spread over topology.kubernetes.io/zone -> a, b",
+            (
+                "set whenUnsatisfiable: "
+                "ScheduleAnyway in the spread over topology.kubernetes.io/zone -> a, b"
+            ),
         ],
     ),
     "a node larger than some is needed where the large ones are another's": (

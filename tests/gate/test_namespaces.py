@@ -26,7 +26,7 @@ def test_level_in_the_manifests_counts(before: str, after: str, rules: list[str]
 def test_missing_namespace_gets_a_note(*, is_created: bool) -> None:
     held = cluster(node("a"), node("b"), namespace("privileged", "default"))
 
-    told = report(held, manifests(ON_HOST, *[namespace("privileged")] * is_created))
+    told = report(held, manifests(ON_HOST, *([namespace("privileged")] if is_created else [])))
 
     assert (told.findings, len(told.limits)) == ((), int(not is_created))
 

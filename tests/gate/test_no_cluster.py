@@ -66,7 +66,7 @@ def rules(tmp_path, monkeypatch, capsys):
     def ask(new, *options, base=""):
         for name, text in (("new.yaml", new), ("old.yaml", base)):
             (tmp_path / name).write_text(f"# Source: chart/templates/all.yaml\n{text}")
-        options += ("--base=old.yaml",) * bool(base)
+        options += ("--base=old.yaml",) if base else ()
         run(["check", "new.yaml", "--no-cluster", "-o", "json", *options])
         report = json.loads(capsys.readouterr().out)
         assert report["clusterAssumed"]

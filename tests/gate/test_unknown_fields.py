@@ -101,7 +101,7 @@ def test_unknown_field_hides_no_error(found):
 def test_with_a_base_only_a_change_of_the_field_is_reported(run, before, after, is_reported):
     answer = run(RUNNING, [postgres(later=after)], "-o", "json", base=[postgres(later=before)])
 
-    assert reasons(answer) == [unknown("spec.later")] * is_reported
+    assert reasons(answer) == ([unknown("spec.later")] if is_reported else [])
 
 
 def test_upgrade_to_a_manifest_with_an_unknown_field_is_not_checked(run):

@@ -22,7 +22,7 @@ from tests.judges.fixes.follow import Object, follow
 
 CASES = Path(__file__).parents[1] / "fixtures" / "incidents"
 ORACLE = os.environ.get("KSCHEDX_ORACLE", "")
-"""The real scheduler of 1.35, as tests/judges/kube_scheduler/build.sh builds it; by default the replay judges."""
+"""The real scheduler of 1.35, from tests/judges/kube_scheduler. By default the replay judges."""
 IRRELEVANT = {
     "Cluster",
     "ControllerRevision",

@@ -1,4 +1,7 @@
-"""Fixes on random clusters; `python -m tests.judges.fixes.random_clusters COUNT SEED` tries more."""
+"""Fixes on random clusters.
+
+`python -m tests.judges.fixes.random_clusters COUNT SEED` tries more.
+"""
 
 from itertools import islice
 

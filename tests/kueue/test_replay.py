@@ -1,4 +1,4 @@
-"""The parts of the replay's result that Kueue does not write, so that its judge cannot check them."""
+"""The parts of the replay's result that Kueue does not write, so its judge cannot check them."""
 
 import pytest
 

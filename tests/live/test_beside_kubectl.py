@@ -29,7 +29,7 @@ WRONG: Final = {"token": "wrong"}
 def both_work(desk: Desk, options: Sequence[str] = ()) -> None:
     """With the options after the command and before it."""
     assert desk.run("kubectl", [*options, "get", "pods"]).stdout.split()[5:6] == ["big"]
-    for line in [["why", "big", *options]] + [[*options, "why", "big"]] * bool(options):
+    for line in [["why", "big", *options]] + ([[*options, "why", "big"]] if options else []):
         done = desk.run("kschedx", line)
         assert (done.returncode, done.stdout.partition("\n")[0]) == (0, ANSWER), done.stderr
 
@@ -65,7 +65,10 @@ def test_global_options_work_as_in_kubectl(desk: Desk, options: str) -> None:
         "-n=team -v=6 --request-timeout 1.5m",
         "-nteam --v 0 --request-timeout=0 --insecure-skip-tls-verify=false",
         "--namespace=team -v 2 --request-timeout 9500ms --disable-compression",
-        "-n team --cache-dir cache --warnings-as-errors --profile=none --match-server-version=false",
+        (
+            "-n team --cache-dir cache --warnings-as-errors --profile=none "
+            "--match-server-version=false"
+        ),
     ],
 )
 def test_options_can_be_written_as_in_kubectl(desk: Desk, options: str) -> None:
@@ -122,7 +125,8 @@ def test_redirect_on_the_same_host_is_followed(desk: Desk) -> None:
 
 
 PROXIES: Final[dict[str, tuple[dict[str, str], str, str | None]]] = {
-    # variables, proxy-url, and what the proxy is asked for. 0.0.0.0 is this machine, but no loopback.
+    # variables, proxy-url, and what the proxy is asked for. 0.0.0.0 is this machine, but no
+    # loopback.
     "no scheme": ({"HTTPS_PROXY": "PROXY"}, "", "0.0.0.0"),
     "lower case": ({"https_proxy": "http://PROXY"}, "", "0.0.0.0"),
     "upper case wins": ({"HTTPS_PROXY": "PROXY", "https_proxy": "127.0.0.1:1"}, "", "0.0.0.0"),

@@ -45,7 +45,8 @@ def test_untrusted_server_certificate_is_an_error(
 
     assert (code, out) == (3, "")
     assert stderr.splitlines()[0].startswith(
-        f"error[not-trusted]: context test: the API server at {control_plane.server} is not trusted: "
+        "error[not-trusted]: context test: "
+        f"the API server at {control_plane.server} is not trusted: "
     )
     assert len(stderr.splitlines()) == 2
     assert ADMIN not in stderr

@@ -184,7 +184,8 @@ def test_forbidden_kind_is_reported_as_unread(
             3,
             "",
             "error[forbidden]: context test: listing pods is forbidden in all namespaces, and in "
-            "rights\nhint: name your namespace with -n NAME, or ask for more: docs/rbac.yaml grants "
+            "rights\nhint: name your namespace with -n NAME, or ask for more: "
+            "docs/rbac.yaml grants "
             "the necessary rights\n",
         )
     elif kind.name == "Node":

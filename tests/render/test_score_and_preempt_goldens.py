@@ -143,7 +143,7 @@ def enabled_at(point: str) -> dict[str, Any]:
 
 
 def headline_and_footnotes(text: str) -> list[str]:
-    """Return the headline, the result without the plugin, and the notes on what was not replayed."""
+    """Return the headline, the result without the plugin, and the notes on what is not replayed."""
     return [
         text.splitlines()[0],
         *re.findall(r"Otherwise it .*?\.(?= |$)|Not replayed  .*", text, re.M),
@@ -263,7 +263,7 @@ def test_headline_is_undecided_if_it_depends_on_an_unmodelled_plugin(
     ids=["all tie", "some tie"],
 )
 def test_preempt_explains_the_effect_of_the_candidate_limit(alike: int, said: str) -> None:
-    """The real scheduler tries 100 nodes of 130; `alike` many of them have victims as unimportant."""
+    """The real scheduler tries 100 nodes of 130; `alike` of them have victims as unimportant."""
     names = [f"n-{number:03}" for number in range(130)]
     victims = [
         full(f"{name}.1", priority=number // alike, started="2026-03-01T00:00:00Z", cpu="3")

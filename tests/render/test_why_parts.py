@@ -126,7 +126,10 @@ If it were tried: the scheduler would choose n1
             owned("db-0", node="n1"),
         ),
         "sts/db",
-        "StatefulSet default/db lacks 2 of its 3 pods: the next pod waits until db-0 is Ready (OrderedReady).",
+        (
+            "StatefulSet default/db lacks 2 of its 3 pods: "
+            "the next pod waits until db-0 is Ready (OrderedReady)."
+        ),
         [],
         [],
     ),

@@ -24,7 +24,7 @@ def template(cpu: str, image: str = "app:1") -> Raw:
 
 
 def replica_set(name: str, cpu: str, *nodes: str, image: str = "app:1", **more: Any) -> list[Raw]:
-    """A ReplicaSet of the Rollout web with the hash `name`; an empty node leaves its pod waiting."""
+    """A ReplicaSet of the Rollout web with the hash `name`; an empty node leaves a pod waiting."""
     labels = {"app": "web", HASH: name}
     _, item, *_ = deployment("web", cpu, *nodes, **more)
     owner = {"apiVersion": "argoproj.io/v1alpha1", "kind": "Rollout", "name": "web"}

@@ -221,7 +221,10 @@ def rolled(
     choices: Choices | None = None,
     **conditions: Any,
 ) -> SimulatedRollout:
-    """One order of a rollout, by default the least favourable; without steps the template is touched."""
+    """One order of a rollout, by default the least favourable.
+
+    Without steps the template is touched.
+    """
     first = steps or (with_restart_annotation(workload(snapshot, name)),)
     plane = control_plane(scheduler(version, gates))
     conditions = {"timing": TIMING, "policy": policy, **conditions}

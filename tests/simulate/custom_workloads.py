@@ -25,7 +25,7 @@ def _owned(item: Raw, owner: Raw) -> Raw:
 
 
 def clone_set(cpu: str, *nodes: str, own: Raw | None = None, **strategy: Any) -> list[Raw]:
-    """CloneSet web with a Ready pod on each of these nodes; an empty name leaves its pod waiting."""
+    """CloneSet web with a Ready pod on each node; an empty name leaves its pod waiting."""
     item, *pods = stateful_set("web", cpu, *nodes, own={"updateStrategy": strategy, **(own or {})})
     item.update(apiVersion=f"{_KRUISE}/v1alpha1", kind="CloneSet")
     for number, each in enumerate(pods):
@@ -47,7 +47,10 @@ def advanced_set(cpu: str, *nodes: str, parallel: bool = False, **rolling: Any) 
 def leader_worker_set(
     cpu: str, *groups: tuple[str, ...], leader_cpu: str = "", own: Raw | None = None, **rolling: Any
 ) -> list[Raw]:
-    """LeaderWorkerSet web and its StatefulSets. A group is the nodes of its pods, the leader's first."""
+    """LeaderWorkerSet web and its StatefulSets.
+
+    A group is the nodes of its pods, the leader's first.
+    """
     templates = {"size": len(groups[0]), "workerTemplate": {"spec": spec(cpu)}}
     if leader_cpu:
         templates["leaderTemplate"] = {"spec": spec(leader_cpu)}

@@ -1,4 +1,4 @@
-"""Runs `simulate-drain` and `simulate-upgrade --nodes` on small clusters, and builds their parts."""
+"""Runs `simulate-drain` and `simulate-upgrade --nodes` on small clusters, and builds them."""
 
 import contextlib
 import io

@@ -1,4 +1,4 @@
-"""The sizes of a Rollout's ReplicaSets, with the figures of upstream's tests in utils/replicaset."""
+"""The sizes of a Rollout's ReplicaSets, as in upstream's tests in utils/replicaset."""
 
 import pytest
 
@@ -130,8 +130,8 @@ def test_target_of_a_weight_has_upstreams_figures(replicas, surge, figures):
     assert "{}+{}".format(*canary_counts(moment, None)) == expected
 
 
-# The figures of TestNewRSNewReplicasWitPreviewReplicaCount: 10 replicas and a preview of 1. Its case
-# with an outdated currentPodHash is left out: `restarted` updates that hash before any sync.
+# The figures of TestNewRSNewReplicasWitPreviewReplicaCount: 10 replicas and a preview of 1. Its
+# case with an outdated currentPodHash is left out: `restarted` updates that hash before any sync.
 @pytest.mark.parametrize(
     ("state", "expected"),
     [

@@ -84,8 +84,8 @@ def test_a_pod_on_another_node_waits_for_the_volume(case: str) -> None:
     assert run.outcome is RolloutOutcome.DEADLOCK
     new = next(key for key in run.stuck).removeprefix("default/")
     assert run.reason == (
-        f"{new} cannot start on n2: the volume of claim data is attached to n1, where web-old-0 uses "
-        "it, and only one node can use it at a time (Multi-Attach error)"
+        f"{new} cannot start on n2: the volume of claim data is attached to n1, "
+        "where web-old-0 uses it, and only one node can use it at a time (Multi-Attach error)"
     )
 
 

@@ -228,7 +228,10 @@ def test_critical_operation_comes_first_for_the_primary_with_its_two_budgets() -
 
     assert got.report["message"].endswith("waits until a critical operation ends.")
     assert got.report["story"][1:] == [
-        "Budget default/postgres-db-pdb also selects the pod, and the API server evicts no pod that has more than one budget.",
+        (
+            "Budget default/postgres-db-pdb also selects the pod, "
+            "and the API server evicts no pod that has more than one budget."
+        ),
         "So kubectl drain fails, and does not try again.",
     ]
     assert "The attempt still has an effect: Zalando's operator switches" in got.text
@@ -364,7 +367,10 @@ def test_strimzi_budget_is_loosened_in_the_kafka(cleaner: str, outcome: str) -> 
 
 
 def ceph(*guards: Raw) -> Parts:
-    """Return two OSDs on each of three nodes. Each is tied to its node, and n1 and n2 share a zone."""
+    """Return two OSDs on each of three nodes.
+
+    Each is tied to its node, and n1 and n2 share a zone.
+    """
     parts: Parts = [pool("aab")]
     for number in range(6):
         host, zone = f"n{number // 2 + 1}", "aab"[number // 2]

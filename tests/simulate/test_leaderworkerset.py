@@ -141,4 +141,4 @@ def test_lower_request_is_proposed_only_if_surge_groups_cannot_take_the_nodes(co
 
     fixes = [fix for fix in report.explanations[0].fixes.items if "lower-request" in fix.codes]
     deletion = "kubectl delete pod -n default web-0 --wait=false --ignore-not-found"
-    assert [fix.steps[-1].command for fix in fixes] == [deletion] * is_proposed
+    assert [fix.steps[-1].command for fix in fixes] == ([deletion] if is_proposed else [])

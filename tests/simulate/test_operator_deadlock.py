@@ -1,4 +1,4 @@
-"""For each operator: a waiting pod takes the freed room, kschedx foresees it, and its fixes complete."""
+"""For each operator: kschedx foresees that a pod takes the freed room, and its fixes complete."""
 
 from typing import NamedTuple
 

@@ -2,9 +2,9 @@
 
 The figures of ECK's TestUpgradePodsDeletion_Delete and Test_calculateCreatesAllowed are here, and
 those of two tests in Strimzi's KafkaRollerTest. Six cases of the first depend on what only
-Elasticsearch knows, so their answers must state an assumption instead. They are in `ECK_UNSEEN`: two
-with the last started copy of a shard, a relocating shard while yellow, two pods that share shards, a
-node shutdown in progress, and a Ready pod that has not joined the cluster.
+Elasticsearch knows, so their answers must state an assumption instead. They are in `ECK_UNSEEN`:
+two with the last started copy of a shard, a relocating shard while yellow, two pods that share
+shards, a node shutdown in progress, and a Ready pod that has not joined the cluster.
 """
 
 import pytest
@@ -57,9 +57,9 @@ def elasticsearch(**budget):
 def search(sets, budget=1, health="green", off=""):
     """Return an Elasticsearch in the middle of a rollout.
 
-    Each node set is (roles, one letter for each pod). Outdated pods are Ready (o), Ready with an older
-    version (v), unhealthy (u), terminating (t) or missing (-). Pods that are up to date are Ready (n)
-    or unhealthy (s).
+    Each node set is (roles, one letter for each pod). Outdated pods are Ready (o), Ready with an
+    older version (v), unhealthy (u), terminating (t) or missing (-). Pods that are up to date are
+    Ready (n) or unhealthy (s).
     """
     stored = elasticsearch(maxUnavailable=budget)
     stored["status"] = {"health": health, "phase": "ApplyingChanges"}

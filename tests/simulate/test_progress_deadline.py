@@ -95,6 +95,6 @@ def test_stateful_sets_have_no_deadline() -> None:
 
 def test_the_report_explains_what_the_deadline_does() -> None:
     assert describe(_stuck(60)).notes == (
-        "at t+60s the Deployment reports ProgressDeadlineExceeded (progressDeadlineSeconds: 60) and "
-        "kubectl rollout status fails; Kubernetes does not roll back",
+        "at t+60s the Deployment reports ProgressDeadlineExceeded (progressDeadlineSeconds: "
+        "60) and kubectl rollout status fails; Kubernetes does not roll back",
     )

@@ -27,7 +27,11 @@ def batch_object(kind: str, name: str, spec: Raw, status: Raw) -> Raw:
     return {
         "apiVersion": "scheduling.volcano.sh/v1beta1",
         "kind": kind,
-        "metadata": {"name": name, "uid": name, "namespace": "default" * (kind == "PodGroup")},
+        "metadata": {
+            "name": name,
+            "uid": name,
+            "namespace": ("default" if kind == "PodGroup" else ""),
+        },
         "spec": spec,
         "status": status,
     }

@@ -1,4 +1,4 @@
-"""Simulations that start from a cluster with broken pods, nodes or actors, or with a running rollout."""
+"""Simulations that start with broken pods, nodes or actors, or with a running rollout."""
 
 import copy
 from typing import Any

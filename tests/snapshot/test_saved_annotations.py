@@ -8,7 +8,8 @@ import kschedx
 from kschedx.snapshot.allow_list import ANNOTATIONS
 
 READS = re.compile(
-    r"(?:annotations\.get\(|decode_annotation\(\w+, )([A-Z_]+)\b|\b([A-Z_]+) (?:not )?in [\w.]*annotations\b"
+    r"(?:annotations\.get\(|decode_annotation\(\w+, "
+    r")([A-Z_]+)\b|\b([A-Z_]+) (?:not )?in [\w.]*annotations\b"
 )
 NOT_SAVED = {
     "argocd.argoproj.io/hook": "it is read from manifests",

@@ -62,7 +62,7 @@ CHANGES: dict[str, tuple[Raw, str, str]] = {
         f"set {MAIN}.env.value",
     ),
 }
-"""The new fields of a container, how that change is told, and how a snapshot does if that differs."""
+"""The new fields of a container, how that change is told, and how a snapshot tells it."""
 
 
 @pytest.mark.parametrize(("fields", "told", "from_snapshot"), CHANGES.values(), ids=CHANGES)

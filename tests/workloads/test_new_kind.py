@@ -72,7 +72,10 @@ def cluster(cpu, *nodes):
 
 
 def serve(folder):
-    """Yield a function that runs a command of the copy in this folder. One process runs them all."""
+    """Yield a function that runs a command of the copy in this folder.
+
+    One process runs them all.
+    """
     with subprocess.Popen(
         [sys.executable, "-c", SERVER],
         cwd=folder,

@@ -438,7 +438,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
                 return
 
     def _steps_between(self, increase: int) -> Iterator[Operation]:
-        """Yield the operations that insert steps wherever the weight rises by more than `increase`."""
+        """Yield operations that add steps wherever the weight rises by more than `increase`."""
         steps, index, before = self.canary.steps, 0, 0
         if not steps:
             yield {"op": "add", "path": f"{_CANARY}/steps", "value": []}

@@ -96,7 +96,7 @@ class CloneSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def limits(self) -> RolloutLimits:
-        """The limits of an update. maxSurge is rounded up, and maxUnavailable too if there is no surge."""
+        """An update's limits. maxSurge is rounded up, as is maxUnavailable without a surge."""
         strategy, replicas = self.spec.update_strategy, self.replicas
         surge = 0
         if self.replaces_pods and not self.paused:

@@ -22,7 +22,7 @@ IN_PLACE: Final = (IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY)
 IN_PLACE_FIELDS: Final = frozenset({"annotations", "image", "labels"})
 """The fields of a pod template that can change in place."""
 UNSEEN_CHANGE: Final = "kschedx.io/unseen-change"
-"""The annotation of a template whose spec has changed in a field that kschedx drops, such as `env`."""
+"""The annotation of a template that has changed in a field that kschedx drops, such as `env`."""
 
 
 def with_images_of(spec: PodSpec, other: PodSpec) -> PodSpec:
@@ -41,7 +41,7 @@ def fits_in_place(old: PodTemplate, new: PodTemplate) -> bool:
 def validate_in_place_only(
     old: PodTemplate, new: PodTemplate, changed: Collection[str]
 ) -> Iterator[InvalidField]:
-    """Yield an error if the policy InPlaceOnly forbids a new template with these `changed` fields."""
+    """Yield an error if the policy InPlaceOnly forbids a template with these `changed` fields."""
     if not (fits_in_place(old, new) and IN_PLACE_FIELDS.issuperset(changed)):
         remedy = "With InPlaceIfPossible, OpenKruise recreates the pods instead."
         yield InvalidField("spec.template.spec", "may change only in images (InPlaceOnly)", remedy)

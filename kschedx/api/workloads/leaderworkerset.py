@@ -1,6 +1,7 @@
 """LeaderWorkerSet: groups of one leader pod and its workers, which are replaced as a unit.
 
-Upstream: kubernetes-sigs/lws api/leaderworkerset/v1, pkg/webhooks/leaderworkerset_webhook.go (0.10).
+Upstream: kubernetes-sigs/lws api/leaderworkerset/v1, pkg/webhooks/leaderworkerset_webhook.go
+(0.10).
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -43,7 +44,7 @@ _WORKER: Final = ("leaderWorkerTemplate", "workerTemplate")
 
 
 def stateful_set_selector(pod: Pod) -> dict[str, str]:
-    """Return the selector of the StatefulSet that would own a simulated pod of a LeaderWorkerSet."""
+    """Return the selector of the StatefulSet that owns a simulated pod of a LeaderWorkerSet."""
     is_leader = pod.labels.get(WORKER_INDEX_LABEL) == "0"
     keys = NAME_LABEL, WORKER_INDEX_LABEL if is_leader else GROUP_INDEX_LABEL
     return {key: pod.labels[key] for key in keys if key in pod.labels}
@@ -85,7 +86,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     spec: LeaderWorkerSetSpec = LeaderWorkerSetSpec()
     status: LeaderWorkerSetStatus = LeaderWorkerSetStatus()
     for_leader: bool | None = msgspec.field(default=None, name="kschedx.io/for-leader")
-    """Whether changes apply only to the leader's template or only to the workers'; None for both."""
+    """Whether changes apply only to the leader's template or the workers'; None for both."""
 
     has_ordinals: ClassVar[bool] = True
     recreates_deleted_pods: ClassVar[bool] = True

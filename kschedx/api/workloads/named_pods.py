@@ -15,15 +15,17 @@ from kschedx.api.workloads.workload import Rollable
 
 def copies_of_resources(spec: PodSpec, container: Container) -> tuple[str, ...]:
     """Return the names of the init containers, except sidecars, with a container's resources."""
-    own = container.resources
-    steps = (c for c in spec.init_containers if not c.restartable and (own.requests or own.limits))
-    return tuple(step.name for step in steps if step.resources == own)
+    stated = container.resources
+    steps = (
+        c for c in spec.init_containers if not c.restartable and (stated.requests or stated.limits)
+    )
+    return tuple(step.name for step in steps if step.resources == stated)
 
 
 def with_copied_resources(old: PodSpec, new: PodSpec) -> PodSpec:
     """Give a container's new resources to the init containers that have its old ones."""
     resources = {container.name: container.resources for container in new.containers}
-    for container in (own for own in old.containers if own.name in resources):
+    for container in (previous for previous in old.containers if previous.name in resources):
         now, names = resources[container.name], copies_of_resources(new, container)
         followed = (
             replace(c, resources=now) if c.name in names else c for c in new.init_containers
@@ -91,7 +93,9 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
     def with_template(self, template: PodTemplate) -> Self:
         """Return a copy in which each selected pod gets the difference to the present template."""
         before = self.template
-        return self.with_each_template(lambda own: carry_over(before, template, own))
+        return self.with_each_template(
+            lambda pod_template: carry_over(before, template, pod_template)
+        )
 
     def with_each_template(self, change: Callable[[PodTemplate], PodTemplate]) -> Self:
         pods = (p.with_template(change(p.template)) if p.selected else p for p in self.pods)
@@ -112,12 +116,12 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
 
     def with_set_size(self, stateful_set: str, replicas: int) -> Self:
         """Return a copy in which one of its StatefulSets has this number of pods, at least one."""
-        own = {pod.name: pod for pod in self.pods if pod.controller.name == stateful_set}
-        model = next(iter(own.values()))
+        of_set = {pod.name: pod for pod in self.pods if pod.controller.name == stateful_set}
+        model = next(iter(of_set.values()))
         model = replace(model, labels=model.template.metadata.labels)
         names = dict.fromkeys(f"{stateful_set}-{number}" for number in range(replicas))
-        kept = (pod for pod in self.pods if pod.name not in own or pod.name in names)
-        added = (replace(model, name=name) for name in names if name not in own)
+        kept = (pod for pod in self.pods if pod.name not in of_set or pod.name in names)
+        added = (replace(model, name=name) for name in names if name not in of_set)
         return replace(self, pods=(*kept, *added))
 
     @property

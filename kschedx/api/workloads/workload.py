@@ -120,7 +120,7 @@ class Workload(Object, frozen=True, kw_only=True):
         return self.with_template(other.template)
 
     def as_before(self, stored: Self) -> Self:
-        """Return the stored version of the workload, in a form that can be compared with this one."""
+        """Return the stored version of the workload, in a form that compares with this one."""
         return stored
 
     @property
@@ -138,12 +138,12 @@ class Workload(Object, frozen=True, kw_only=True):
         return ""
 
     def allowing_recreation(self) -> Self:
-        """Return a copy that accepts any new pod template, which the policy InPlaceOnly does not."""
+        """Return a copy that accepts any new pod template, unlike the policy InPlaceOnly."""
         return self
 
     @property
     def members(self) -> tuple[OwnerReference, ...]:
-        """The direct owners of an operator's pods, such as its StatefulSets; empty for other kinds."""
+        """The direct owners of an operator's pods, such as StatefulSets; empty for other kinds."""
         return ()
 
     @property
@@ -288,7 +288,7 @@ class Scalable(Workload, frozen=True, kw_only=True):
         return self._with_spec(replicas=replicas)
 
     def expected_pods(self, covered: Iterable[Pod]) -> int:
-        """Return how many pods a disruption budget expects that covers these of the workload's pods."""
+        """Return how many pods a disruption budget over these pods of the workload expects."""
         return self.replicas
 
 

@@ -60,8 +60,8 @@ def skip_reason(node_pool: NodePool) -> str:
 
 LABEL_HELP: Final = (
     " as it might interfere with the internal provisioning logic; specify a well known label: "
-    f"[{' '.join(sorted(well_known(AWS)))}], or a custom label that does not use a restricted domain: "
-    f"[{' '.join(RESTRICTED_DOMAINS)}]"
+    f"[{' '.join(sorted(well_known(AWS)))}], "
+    f"or a custom label that does not use a restricted domain: [{' '.join(RESTRICTED_DOMAINS)}]"
 )
 """The long help text that Karpenter appends to its error about a restricted label."""
 
@@ -146,7 +146,7 @@ def _validation_errors(requirement: NodeSelectorRequirement) -> Iterator[str]:
     if restricted(key):
         yield f"using label {key} is not allowed{LABEL_HELP}"
     if key == CAPACITY_TYPE and operator == IN and not set(values) & set(CAPACITY_TYPES):
-        known = " ".join(f"{own}:{{}}" for own in sorted(CAPACITY_TYPES))
+        known = " ".join(f"{capacity_type}:{{}}" for capacity_type in sorted(CAPACITY_TYPES))
         shown = " ".join(values)
         yield (
             f"no valid values found in [{shown}] for {key}, expected one of: map[{known}], "

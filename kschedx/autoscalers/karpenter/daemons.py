@@ -1,7 +1,8 @@
 """The overhead of DaemonSet pods on the nodes that Karpenter creates.
 
 Upstream: sigs.k8s.io/karpenter pkg/utils/daemonset/daemonset.go,
-pkg/controllers/provisioning/{provisioner,scheduling/scheduler}.go (v1.15.0), buildDaemonOverheadGroups.
+pkg/controllers/provisioning/{provisioner,scheduling/scheduler}.go (v1.15.0),
+buildDaemonOverheadGroups.
 """
 
 from collections.abc import Collection, Iterable

@@ -232,8 +232,8 @@ class InstanceTypeFilter:
         self._sold: dict[int, tuple[ParsedOffering, set[ParsedInstanceType]]] = {}
         """One available offering of each zone and capacity type, and the types that have one."""
         for machine in machines:
-            for own in (own for own in machine.offerings if own.available):
-                self._sold.setdefault(id(own.requirements), (own, set()))[1].add(machine)
+            for offering in (offered for offered in machine.offerings if offered.available):
+                self._sold.setdefault(id(offering.requirements), (offering, set()))[1].add(machine)
         self._cache: dict[
             frozenset[KarpenterRequirement],
             tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]],
@@ -247,11 +247,21 @@ class InstanceTypeFilter:
         The types in the first set have matching labels. Those in the second have a matching
         offering.
         """
-        key = frozenset(own for label, own in requirements.items() if label != HOSTNAME)
+        key = frozenset(
+            requirement for label, requirement in requirements.items() if label != HOSTNAME
+        )
         cached = self._cache.get(key)
         if cached is None:
-            suit = (own for own in self._machines if are_compatible(own.requirements, requirements))
-            sold = (types for own, types in self._sold.values() if own.is_compatible(requirements))
+            suit = (
+                instance_type
+                for instance_type in self._machines
+                if are_compatible(instance_type.requirements, requirements)
+            )
+            sold = (
+                types
+                for offering, types in self._sold.values()
+                if offering.is_compatible(requirements)
+            )
             cached = self._cache[key] = frozenset(suit), frozenset().union(*sold)
         return cached
 
@@ -277,7 +287,9 @@ class InstanceTypeFilter:
         needs = room.total(load.taken, load.request.needs if load.request is not None else {})
         tried: set[ParsedInstanceType] = set()
         fit: set[ParsedInstanceType] = set()
-        groups = [own for own in load.daemons if pod is None or not own.ports.conflict(pod)]
+        groups = [
+            daemon for daemon in load.daemons if pod is None or not daemon.ports.conflict(pod)
+        ]
         for group in groups:
             whole = room.total(needs, group.needs)
             here = group.machines & machines

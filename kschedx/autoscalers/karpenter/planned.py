@@ -1,4 +1,4 @@
-"""A node that Karpenter plans to create, the reservations that it holds, and the Node that it becomes.
+"""A node that Karpenter plans to create, its reservations, and the Node that it becomes.
 
 Each pod that is added to it can rule out some of its possible instance types.
 
@@ -68,7 +68,7 @@ class Reservations:
     def __init__(self, machines: Iterable[ParsedInstanceType]) -> None:
         self._free: dict[str, int] = {}
         self._held: dict[str, frozenset[str]] = {}
-        for offering in (own for machine in machines for own in machine.offerings):
+        for offering in (offered for machine in machines for offered in machine.offerings):
             if offering.reservation:
                 free = self._free.get(offering.reservation, offering.reserved)
                 self._free[offering.reservation] = min(free, offering.reserved)
@@ -88,8 +88,8 @@ class Reservations:
             return frozenset()
         exists = full = has_unreserved_offering = False
         reservable = set()
-        own = self.held_by(host)
-        for offering in (own for machine in machines for own in machine.offerings):
+        held = self.held_by(host)
+        for offering in (offered for machine in machines for offered in machine.offerings):
             if not offering.available or not offering.is_compatible(requirements):
                 continue
             if not offering.reservation:
@@ -98,13 +98,13 @@ class Reservations:
                 full = True
             else:
                 exists = True
-                if offering.reservation in own or self._free[offering.reservation] > 0:
+                if offering.reservation in held or self._free[offering.reservation] > 0:
                     reservable.add(offering.reservation)
         if exists and not reservable:
             return Deferred(RESERVED_BY_ANOTHER)
         if full and not exists and not has_unreserved_offering:
             return Deferred(RESERVATIONS_FULL)
-        if own and not reservable:
+        if held and not reservable:
             return Deferred(RESERVATION_LOST)
         return frozenset(reservable)
 
@@ -329,16 +329,20 @@ def node_of(planned: PlannedNode, name: str) -> Node:
     """
     wanted = planned.requirements
     machine = sort_by_price(planned.machines, wanted)[0]
-    offerings = [own for own in machine.offerings if own.launchable and own.is_compatible(wanted)]
-    offering = min(offerings, key=lambda own: (own.price, str(own.requirements)))
+    offerings = [
+        offered
+        for offered in machine.offerings
+        if offered.launchable and offered.is_compatible(wanted)
+    ]
+    offering = min(offerings, key=lambda offered: (offered.price, str(offered.requirements)))
     decided = intersect_requirements(
         intersect_requirements(wanted, machine.requirements.values()),
         offering.requirements.values(),
     )
     labels = {
-        key: min(own.values)
-        for key, own in sorted(decided.items())
-        if own.values and not own.complement
+        key: min(requirement.values)
+        for key, requirement in sorted(decided.items())
+        if requirement.values and not requirement.complement
     }
     labels |= _aliases(labels, planned.template.node_pool.provider)
     return Node(
@@ -355,10 +359,12 @@ def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
 
     The kubelet and the cloud provider's disk driver add such labels, for example for the zone.
     """
-    others = {label for own in PROVIDERS.values() for label in own.zone_labels}
+    others = {label for cloud in PROVIDERS.values() for label in cloud.zone_labels}
     others -= set(PROVIDERS[provider].zone_labels)
     aliases = {
-        name: labels[own] for name, own in ALIASES.items() if own in labels and name not in others
+        name: labels[alias]
+        for name, alias in ALIASES.items()
+        if alias in labels and name not in others
     }
     if aliases.get(AZURE_DISK_ZONE) == AZURE_NO_ZONE:
         aliases[AZURE_DISK_ZONE] = ""

@@ -97,7 +97,7 @@ class Plan(Record):
     """The usable NodePools with the instance types that they allow, by name."""
 
     def new_node_for(self, pod: Pod) -> PlannedNode | None:
-        return next((own for own in self.new if any(p.key == pod.key for p in own.pods)), None)
+        return next((node for node in self.new if any(p.key == pod.key for p in node.pods)), None)
 
     def refusals_of(self, pod: Pod) -> Mapping[str, NodePoolRefusal]:
         """Return why each NodePool adds no node for the pod, by NodePool name."""
@@ -126,22 +126,22 @@ def plan(
             passed_over.append(pod.key)
     waiting += [
         pod
-        for own in nodes
-        if own.is_being_deleted
-        for pod in own.pods
+        for node in nodes
+        if node.is_being_deleted
+        for pod in node.pods
         if candidates.is_reschedulable(pod, snapshot)
     ]
     pools = snapshot.all(NodePool).values()
     skipped = {
-        own.name: why
-        for own in pools
-        if (why := candidates.skip_reason(own))
+        pool.name: why
+        for pool in pools
+        if (why := candidates.skip_reason(pool))
         and (waiting or why != candidates.NOT_READY)  # it asks only if there is a pod to place
     }
-    node_pools = candidates.sort_node_pools(own for own in pools if own.name not in skipped)
+    node_pools = candidates.sort_node_pools(pool for pool in pools if pool.name not in skipped)
     claims = snapshot.all(NodeClaim).values()
     unplanned = Plan(
-        tuple(own.name for own in node_pools),
+        tuple(pool.name for pool in node_pools),
         skipped,
         rejected,
         tuple(sorted(passed_over)),
@@ -155,12 +155,12 @@ def plan(
     refused = run.solve(waiting, on_progress)
     return replace(
         unplanned,
-        node_pools=tuple(own.name for own in run.templates),
+        node_pools=tuple(template.name for template in run.templates),
         skipped=skipped | run.skipped,
         existing={node.name: tuple(node.pods) for node in run.existing if node.pods},
         new=tuple(run.planned),
         refused=refused,
-        templates={own.name: own for own in run.templates},
+        templates={template.name: template for template in run.templates},
     )
 
 
@@ -186,44 +186,44 @@ class _Pass:
         self._settings = settings
         self._tolerate_preferences = any(
             taint.effect == PREFER_NO_SCHEDULE
-            for own in node_pools
-            for taint in own.spec.template.spec.taints
+            for pool in node_pools
+            for taint in pool.spec.template.spec.taints
         )
         sold = {
-            own.name: tuple(m for m in machines if own.name in (m.node_pools or (own.name,)))
-            for own in node_pools
+            pool.name: tuple(m for m in machines if pool.name in (m.node_pools or (pool.name,)))
+            for pool in node_pools
         }
-        staying = [own for own in start.nodes if not own.is_being_deleted]
+        staying = [node for node in start.nodes if not node.is_being_deleted]
         self._topology = self._make_topology(start, sold, staying)
         self._shared = SharedPassState(
             self._topology,
-            Reservations(m for own in sold.values() for m in own),
+            Reservations(m for types in sold.values() for m in types),
             InstanceTypeFilter(machines),
         )
         self._daemon_pods = DaemonPods(snapshot)
         self.templates = [
             template
-            for own in node_pools
-            if (template := self._make_template(own, sold[own.name])) is not None
+            for pool in node_pools
+            if (template := self._make_template(pool, sold[pool.name])) is not None
         ]
         self._limits: dict[str, ResourceAmounts] = {
-            own.name: thousandths(own.spec.limits) for own in node_pools
+            pool.name: thousandths(pool.spec.limits) for pool in node_pools
         }
-        by_name = {(pool, m.name): m for pool, own in sold.items() for m in own}
+        by_name = {(pool, m.name): m for pool, types in sold.items() for m in types}
         self.existing = sort_nodes(
             ExistingNode(
-                own,
-                by_name.get((own.labels.get(NODE_POOL, ""), own.labels.get(INSTANCE_TYPE, ""))),
-                self._daemon_pods.overhead_on(own),
+                node,
+                by_name.get((node.labels.get(NODE_POOL, ""), node.labels.get(INSTANCE_TYPE, ""))),
+                self._daemon_pods.overhead_on(node),
                 self._topology,
                 snapshot,
             )
-            for own in staying
+            for node in staying
         )
-        for own in staying:
-            name = own.labels.get(NODE_POOL, "")
+        for existing in staying:
+            name = existing.labels.get(NODE_POOL, "")
             if name in self._limits:
-                self._limits[name] = room.subtract(self._limits[name], own.capacity)
+                self._limits[name] = room.subtract(self._limits[name], existing.capacity)
         self._hosts = count(1)
         self._refusal_cache: dict[tuple[str, str, int], NodePoolRefusal] = {}
         """A cache of the reasons why a NodePool rejected a pod.
@@ -239,17 +239,20 @@ class _Pass:
     ) -> Topology:
         moving = {pod.key for pod in start.waiting}
         placed = [
-            PodOnExistingNode(pod, own.node.name, own.node.labels, own.node.spec.taints)
-            for own in start.nodes
-            if own.node is not None
-            for pod in own.pods
+            PodOnExistingNode(pod, node.node.name, node.node.labels, node.node.spec.taints)
+            for node in start.nodes
+            if node.node is not None
+            for pod in node.pods
             if pod.key not in moving
         ]
         topology = Topology(
             Domains(start.node_pools, sold),
             placed,
-            [(own.labels, own.node.spec.taints) for own in staying if own.node is not None],
-            {own.name: own.metadata.labels for own in self._snapshot.all(Namespace).values()},
+            [(node.labels, node.node.spec.taints) for node in staying if node.node is not None],
+            {
+                namespace.name: namespace.metadata.labels
+                for namespace in self._snapshot.all(Namespace).values()
+            },
             preferences=self._settings.respect_preferences,
         )
         for pod in start.waiting:
@@ -380,13 +383,14 @@ class _Pass:
         largest possible capacity is counted.
         """
         node.min_values_relaxed = any(
-            own.min_values is not None and (fit.requirements[key].min_values or 0) < own.min_values
-            for key, own in node.requirements.items()
+            requirement.min_values is not None
+            and (fit.requirements[key].min_values or 0) < requirement.min_values
+            for key, requirement in node.requirements.items()
         )
         node.add(request, fit)
         self.planned.append(node)
         name = node.template.name
-        used = room.largest(own.capacity for own in node.machines)
+        used = room.largest(instance_type.capacity for instance_type in node.machines)
         self._limits[name] = room.subtract(self._limits[name], used)
 
     def _within_limits(self, template: Template) -> frozenset[ParsedInstanceType] | LimitReached:

@@ -119,16 +119,24 @@ def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodT
     if refusal.too_few_values:
         return f"there is too little choice for minValues of {join_names(refusal.too_few_values)}"
     wanted = refusal.requirements
-    suit = [own for own in template.machines if are_compatible(own.requirements, wanted)]
+    suit = [
+        instance_type
+        for instance_type in template.machines
+        if are_compatible(instance_type.requirements, wanted)
+    ]
     if not suit:
         return _unmet(wanted.values(), template.machines)
-    sold = [own for own in suit if own.has_offering(wanted)]
+    sold = [instance_type for instance_type in suit if instance_type.has_offering(wanted)]
     if not sold:
         return _describe_missing_offering(wanted, suit)
     groups = [group for group in template.daemons if not group.machines.isdisjoint(sold)]
     if all(group.ports.conflict(request.pod) for group in groups):
         return "a DaemonSet uses the pod's host port on every new node"
-    large = [own for own in sold if room.fits(request.needs, own.allocatable)]
+    large = [
+        instance_type
+        for instance_type in sold
+        if room.fits(request.needs, instance_type.allocatable)
+    ]
     if refusal.left and large:
         return _limit(refusal.left, template, large, "the smallest type for the pod")
     return _too_large(sold, template, request)

@@ -452,7 +452,7 @@ class Domains:
     def __init__(
         self, node_pools: Sequence[NodePool], sold: Mapping[str, Sequence[ParsedInstanceType]]
     ) -> None:
-        self._pools_with_types = [(own, sold[own.name]) for own in node_pools if sold[own.name]]
+        self._pools_with_types = [(pool, sold[pool.name]) for pool in node_pools if sold[pool.name]]
         self._taints: dict[str, dict[str, list[tuple[Taint, ...]]]] = {}
         """A cache of the taints of the NodePools that can create nodes in each topology domain.
 
@@ -483,7 +483,7 @@ class Domains:
         return taints_by_domain
 
     def register_with(self, pod: Pod, rule: TopologyGroup) -> TopologyGroup:
-        """Add the domains where NodePools can create nodes, such as zones, to `rule`, and return it.
+        """Add the domains where NodePools can create nodes, such as zones, to `rule`.
 
         If the rule has `nodeTaintsPolicy: Honor`, a domain is added only if the pod tolerates the
         taints of at least one NodePool there.

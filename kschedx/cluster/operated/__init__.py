@@ -1,1 +1,1 @@
-"""The pods that the custom resources of operators ask for, and the fields that hold their settings."""
+"""The pods that operators' custom resources ask for, and the fields that hold their settings."""

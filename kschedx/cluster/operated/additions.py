@@ -25,25 +25,28 @@ _MERGE_KEYS: Final = {CONTAINERS: "name", INIT_CONTAINERS: "name", SPREAD: "topo
 def patched(value: Any, patch: Any, name: str = "") -> Any:
     """Apply a strategic merge patch to a pod spec, or to its field `name`."""
     if key := _MERGE_KEYS.get(name):
-        old, new = ({own.get(key): own for own in side or ()} for side in (value, patch))
+        old, new = ({entry.get(key): entry for entry in side or ()} for side in (value, patch))
         return list(patched(old, new).values())
     if isinstance(value, dict) and isinstance(patch, dict):
-        return value | {key: patched(value.get(key), own, key) for key, own in patch.items()}
+        return value | {key: patched(value.get(key), change, key) for key, change in patch.items()}
     return patch
 
 
 def with_additions(spec: Plain, place: Place, labels: Mapping[str, str]) -> Plain:
-    """Return the spec with the operator's containers and defaults. What is stated overrides them."""
+    """Return the spec with the operator's containers and defaults.
+
+    What is stated overrides them.
+    """
     row, containers, inits = place.additions, [], []
     main: Plain = {}
-    for own in spec[CONTAINERS]:
-        is_main = own.get("name") == place.rules.container
-        main = own.get(RESOURCES, {}) if is_main else main
+    for container in spec[CONTAINERS]:
+        is_main = container.get("name") == place.rules.container
+        main = container.get(RESOURCES, {}) if is_main else main
         has_defaults = row.requests and (is_main or row.for_sidecars)
-        containers.append(_with_defaults(own, row) if has_defaults else own)
-    for own in spec.get(INIT_CONTAINERS, ()):
-        inherits = row.init_containers_inherit and not own.get(RESOURCES)
-        inits.append({**own, RESOURCES: main} if inherits else own)
+        containers.append(_with_defaults(container, row) if has_defaults else container)
+    for container in spec.get(INIT_CONTAINERS, ()):
+        inherits = row.init_containers_inherit and not container.get(RESOURCES)
+        inits.append({**container, RESOURCES: main} if inherits else container)
     spec = {**spec, CONTAINERS: containers, INIT_CONTAINERS: inits}
     for helper in row.helpers:
         is_on = not helper.enabled_by or place.value(helper.enabled_by, default=False) is not False
@@ -62,18 +65,22 @@ def with_additions(spec: Plain, place: Place, labels: Mapping[str, str]) -> Plai
 
 
 def _with_defaults(container: Plain, row: Additions) -> Plain:
-    own = patched({"requests": dict(row.requests), "limits": {}}, container.get(RESOURCES, {}))
+    resources = patched(
+        {"requests": dict(row.requests), "limits": {}}, container.get(RESOURCES, {})
+    )
     if row.raises_limits:
-        own["limits"] = own["limits"] | raised_limits(own["requests"], own["limits"])
-    return {**container, RESOURCES: own}
+        resources["limits"] = resources["limits"] | raised_limits(
+            resources["requests"], resources["limits"]
+        )
+    return {**container, RESOURCES: resources}
 
 
 def _with_helper(stated: list[Plain], helper: Helper, place: Place) -> list[Plain]:
     default = {key: dict(helper.requests) for key in ("requests", "limits")}
     container = {"name": helper.name, RESOURCES: place.value(helper.replaced_by, default)}
-    others = [own for own in stated if own.get("name") != helper.name]
-    container = patched(container, next((own for own in stated if own not in others), {}))
-    last = next((n for n, own in enumerate(stated) if own not in others), len(others))
+    others = [other for other in stated if other.get("name") != helper.name]
+    container = patched(container, next((main for main in stated if main not in others), {}))
+    last = next((n for n, main in enumerate(stated) if main not in others), len(others))
     others.insert(0 if helper.is_first else last, container)
     return others
 

@@ -25,12 +25,12 @@ class ResourceField(Record):
 
     def __str__(self) -> str:
         steps = (
-            f"[{own.value}]"
-            if isinstance(own, Where)
-            else f"[{own}]"
-            if own.isdecimal()
-            else f".{own}"
-            for own in self.path
+            f"[{segment.value}]"
+            if isinstance(segment, Where)
+            else f"[{segment}]"
+            if segment.isdecimal()
+            else f".{segment}"
+            for segment in self.path
         )
         return f"spec{''.join(steps)}"
 
@@ -83,9 +83,9 @@ class Place(Record):
         return str(self.resource.value(f"{self.field}.{self.index}.{self.key}", self.index))
 
     def _concrete(self, path: str) -> str:
-        own = self.field if self.index is None else f"{self.field}.{self.index}"
+        indexed = self.field if self.index is None else f"{self.field}.{self.index}"
         marker = _HERE if path.startswith(_HERE) else self.resource.known.placeholder
-        return path.replace(marker, own).lstrip(".") if marker else path
+        return path.replace(marker, indexed).lstrip(".") if marker else path
 
     def below(self, path: str) -> Any:
         """Return the value at a path that starts at this place, or None."""
@@ -110,7 +110,8 @@ class Place(Record):
     def scalar(self, wanted: Scalar) -> str:
         """Return the path of the resource's image, version or roles; empty if the kind has none."""
         return next(
-            (path for path, own in self.resource.known.settings.items() if own is wanted), ""
+            (path for path, setting in self.resource.known.settings.items() if setting is wanted),
+            "",
         )
 
     def fields(self, path: str, rest: FieldPath = ()) -> Iterator[ResourceField]:

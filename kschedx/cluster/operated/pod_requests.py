@@ -38,9 +38,14 @@ def stated_resources(place: Place, defaults: Sequence[Place]) -> Resources:
         return _machine(place)
     if place.rules.container == "osd" and place.value(DEVICE_CLASS_RESOURCES):
         return {}  # they override all others, and only the disk shows its class
-    stated = list(filter(None, (own.setting(RESOURCES) for own in (place, *defaults))))
+    stated = list(filter(None, (layer.setting(RESOURCES) for layer in (place, *defaults))))
     if place.field == STORAGE_NODES:  # requests and limits are inherited separately
-        return {side: own[side] for own in reversed(stated) for side in _SIDES if own.get(side)}
+        return {
+            side: resources[side]
+            for resources in reversed(stated)
+            for side in _SIDES
+            if resources.get(side)
+        }
     return stated[0] if stated else _java_amounts(place)
 
 
@@ -102,7 +107,9 @@ def memory_refusal(place: Place, cuts: Mapping[str, int] | None = None) -> str:
     requests = stated.get("requests", {})
     pages = {k: v for k, v in stated.get("limits", {}).items() if k.startswith(_HUGE_PAGES)}
     sizes = {k: amount(MEMORY, v) for k, v in (requests | pages).items()} | dict(cuts or {})
-    usable = (own for name, own in sizes.items() if name.startswith((MEMORY, _HUGE_PAGES)))
+    usable = (
+        byte_count for name, byte_count in sizes.items() if name.startswith((MEMORY, _HUGE_PAGES))
+    )
     refuses = sizes.get(MEMORY) and max(usable) < floor
     return f"its operator refuses a memory request below spec.{path}, {size[0]}" if refuses else ""
 
@@ -115,14 +122,14 @@ def _machine(place: Place) -> Resources:
         # Huge pages take the place of the memory, as far as the guest gets it.
         sizes = ((limits | requests).get(MEMORY), _size(place, "guest"))
         requests, limits = (
-            {k: v for k, v in own.items() if k != MEMORY} for own in (requests, limits)
+            {k: v for k, v in amounts.items() if k != MEMORY} for amounts in (requests, limits)
         )
         limits[f"hugepages-{page}"] = min(filter(None, sizes), key=nano, default=page)
     return {"requests": requests, "limits": limits} if requests or limits else {}
 
 
 def default_machine_requests(place: Place) -> dict[str, str]:
-    """Return the requests for a machine's CPUs and guest memory under KubeVirt's default settings."""
+    """Return the requests for a machine's CPUs and guest memory under KubeVirt's defaults."""
     milli = _virtual_cpus(place) * _MILLI_PER_VIRTUAL_CPU
     requests = {CPU: f"{milli}m" if milli else "", MEMORY: _size(place, "guest")}
     return {name: amount for name, amount in requests.items() if amount}
@@ -139,7 +146,7 @@ def _size(place: Place, path: str) -> str:
 
 
 def _java_amounts(place: Place) -> Resources:
-    """Return the requests of a resource that states each in a field, with memory as Java writes it."""
+    """Return the requests of a resource with a field for each, with memory in Java's units."""
     requests = {}
     for path, name in place.rules.amounts.items():
         text = str(place.value(path, ""))

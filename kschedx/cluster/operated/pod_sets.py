@@ -71,7 +71,7 @@ class PodSet(Record):
 
     @property
     def suspension(self) -> str:
-        """The field that stops the pods for now, such as "spec.suspend: true"; empty if none does."""
+        """The field that stops the pods for now, such as "spec.suspend: true"; or else empty."""
         for path, value in self.place.rules.suspended:
             if self.place.value(path) == value:
                 shown = value if isinstance(value, str) else str(value).lower()
@@ -98,20 +98,27 @@ class PodSet(Record):
         return PodTemplate(metadata=metadata, spec=convert(self.completed.spec, PodSpec))
 
     def unknown_labels(self) -> Iterator[str]:
-        """Yield the labels that required anti-affinity or spread rules select, and that are not derived."""
+        """Yield the labels, except derived ones, that required anti-affinity or spread selects."""
         template = self.template
         labels, spec = template.metadata.labels, template.spec
-        stated = (own.setting(LABELS, {}) for own in places_of(self.place.resource))
+        stated = (place.setting(LABELS, {}) for place in places_of(self.place.resource))
         known = set(labels).union(*stated)
         anti = spec.affinity and spec.affinity.pod_anti_affinity
         spread = spec.topology_spread_constraints
         for selector in (
             *(term.label_selector for term in (anti.required if anti else ())),
-            *(own.label_selector for own in spread if own.when_unsatisfiable != "ScheduleAnyway"),
+            *(
+                constraint.label_selector
+                for constraint in spread
+                if constraint.when_unsatisfiable != "ScheduleAnyway"
+            ),
         ):
             # A known label with another value shows that the rule is about other pods.
             if selector and all(labels.get(k, v) == v for k, v in selector.match_labels.items()):
-                keys = (*selector.match_labels, *(own.key for own in selector.match_expressions))
+                keys = (
+                    *selector.match_labels,
+                    *(requirement.key for requirement in selector.match_expressions),
+                )
                 yield from (key for key in keys if key not in known)
 
     def has(self, name: str, labels: Mapping[str, str]) -> bool:
@@ -124,15 +131,15 @@ class PodSet(Record):
         return not is_one_of_several or name.rpartition("-")[0] == self.prefix
 
     def fields(self, setting: str, rest: FieldPath = ()) -> Iterator[ResourceField]:
-        """Yield the fields that may hold a setting, such as "tolerations"; the deciding one first."""
+        """Yield the fields that may hold a setting, such as "tolerations"; the deciding first."""
         generated = self.place.rules.anti_affinity
         inherited = self.inherited
         if setting == RESOURCES:  # a shared part shares only its placement
             shared = Place(self.place.resource, self.place.rules.shared_part)
-            inherited = (self.top, *(own for own in inherited if own != shared))
+            inherited = (self.top, *(layer for layer in inherited if layer != shared))
         sources = (self.place, *inherited)
         if setting == ANTI_AFFINITY and generated is not None:
-            for place in (own for own in sources if own.setting(setting)):
+            for place in (layer for layer in sources if layer.setting(setting)):
                 yield from place.fields(place.path_of(setting), rest)
             yield from self.place.fields(generated.type)
         for place in sources:
@@ -144,13 +151,13 @@ class PodSet(Record):
             if setting == RESOURCES and place.paths is None:
                 yield from _amount_fields(place, rest)
         if setting in (NODE_AFFINITY, SPREAD):
-            yield from (own for own, _ in zone_requirement(self.top, self.place.rules))
+            yield from (field for field, _ in zone_requirement(self.top, self.place.rules))
 
     def is_sidecar(self, name: str) -> bool:
         """Whether a container is known not to get the resources of the main container."""
         place, added = self.place, self.place.additions
-        stated = (own.get("name") for own in place.setting(CONTAINERS, ()))
-        known = (*stated, *added.sidecars, *(own.name for own in added.helpers))
+        stated = (container.get("name") for container in place.setting(CONTAINERS, ()))
+        known = (*stated, *added.sidecars, *(helper.name for helper in added.helpers))
         return name in known and name != place.rules.container
 
     def translate(self, path: FieldPath) -> Iterator[ResourceField]:
@@ -159,11 +166,11 @@ class PodSet(Record):
         if path[0] in COPIED:
             embedded[:0] = self.fields(str(path[0]), path[1:])
         yield from (
-            own for own in embedded if self.place.rules.pod_spec_overrides and own.is_stated
+            field for field in embedded if self.place.rules.pod_spec_overrides and field.is_stated
         )
         if path[0] in _CONTAINER_LISTS and RESOURCES in path:
             rest = path[path.index(RESOURCES) + 1 :]
-            named = [own.value for own in path if isinstance(own, Where)]
+            named = [segment.value for segment in path if isinstance(segment, Where)]
             for name, place in self.containers:
                 if name in named or not named:
                     yield from place.fields(place.path_of(RESOURCES), rest)
@@ -180,9 +187,9 @@ class PodSet(Record):
 
 
 def _amount_fields(place: Place, rest: FieldPath) -> Iterator[ResourceField]:
-    """Yield the fields from which the amount at `rest`, such as ("requests", "cpu"), is computed."""
+    """Yield the fields that determine the amount at `rest`, such as ("requests", "cpu")."""
     for path, name in reversed(list(place.rules.amounts.items())):
-        if any(str(own).startswith(name) for own in rest):
+        if any(str(segment).startswith(name) for segment in rest):
             yield from place.fields(path)
     if device_of(place).keys() & set(rest):
         yield from place.fields(f"{place.rules.device}.quantity")
@@ -202,10 +209,12 @@ def pod_set(
     inherited = above if place.value(rules.own_template) is None else []
     if rules.shared_part and not place.value(rules.unshared_by):
         inherited = [Place(resource, rules.shared_part)]
-    defaults = [own for part in rules.inherits for own in places_in(resource, part)]
+    defaults = [
+        inherited_place for part in rules.inherits for inherited_place in places_in(resource, part)
+    ]
     inherited = [*inherited, *defaults, *patches]
-    copied = ((name, own.setting(name)) for own in (*inherited, place) for name in COPIED)
-    embedded = place.setting(POD_SPEC, {}) | {name: own for name, own in copied if own}
+    copied = ((name, layer.setting(name)) for layer in (*inherited, place) for name in COPIED)
+    embedded = place.setting(POD_SPEC, {}) | {name: value for name, value in copied if value}
     spec = placement_in((*inherited, place), {} if rules.pod_spec_overrides else embedded)
     resources = stated_resources(place, (*above, *defaults))
     if rules.empty_resources_count and place.setting(RESOURCES) is not None:
@@ -213,9 +222,9 @@ def pod_set(
     spec = _with_resources(spec, rules, resources)
     spec = patched(spec, embedded) if rules.pod_spec_overrides else spec
     steps = [
-        (f"step-{own.name}", own)
+        (f"step-{step_place.name}", step_place)
         for part in (() if resources else rules.steps)
-        for own in places_in(resource, part)
+        for step_place in places_in(resource, part)
     ]
     spec = _with_steps(spec, steps)
     top = (place, *above)[-1]
@@ -224,7 +233,9 @@ def pod_set(
     labels = place.value(added.more_labels, {}) | labels | dict(added.labels.get(place.field, {}))
     for source in (*inherited, place):
         labels = source.setting(LABELS, {}) | labels
-    image, version = (top.value(top.scalar(own), "") for own in (Scalar.IMAGE, Scalar.VERSION))
+    image, version = (
+        top.value(top.scalar(scalar), "") for scalar in (Scalar.IMAGE, Scalar.VERSION)
+    )
     prefix = rules.prefix.format(**names)
     replicas, sources = _replicas(place), tuple(reversed(steps))
     return PodSet(
@@ -267,21 +278,28 @@ def _with_zones(
             rule = {"maxSkew": 1, "topologyKey": added["key"], "whenUnsatisfiable": "DoNotSchedule"}
             selector = {"matchLabels": {key: labels[key] for key in rules.zones.spreads_by}}
             stated = spec.get(SPREAD, [])
-            rule = next((own for own in stated if own.get("topologyKey") == added["key"]), rule)
+            rule = next(
+                (
+                    constraint
+                    for constraint in stated
+                    if constraint.get("topologyKey") == added["key"]
+                ),
+                rule,
+            )
             whole = rule | {"labelSelector": rule.get("labelSelector") or selector}
-            spec = {**spec, SPREAD: [*(own for own in stated if own is not rule), whole]}
+            spec = {**spec, SPREAD: [*(other for other in stated if other is not rule), whole]}
     return spec
 
 
 def with_node_test(spec: dict[str, Any], added: dict[str, Any]) -> dict[str, Any]:
     """Return a pod spec in which each term of the required node affinity implies a requirement."""
     terms = value_at(spec, NODE_TERMS) or [{}]
-    return with_value(spec, NODE_TERMS, [_with_test(own, added) for own in terms])
+    return with_value(spec, NODE_TERMS, [_with_test(term, added) for term in terms])
 
 
 def _with_test(term: dict[str, Any], added: dict[str, Any]) -> dict[str, Any]:
     tests = term.get(_TESTS, [])
-    has_key = (own.get("key") == added["key"] and own.get("operator") == "In" for own in tests)
+    has_key = (test.get("key") == added["key"] and test.get("operator") == "In" for test in tests)
     implied = added in tests or (added["operator"] == "Exists" and any(has_key))
     return term if implied else term | {_TESTS: [*tests, added]}
 
@@ -294,7 +312,7 @@ def _replicas(place: Place) -> int:
         return 0
     count = place.setting(REPLICAS, rules.replicas.get(place.field, 1))
     count = min(count, place.value(rules.at_most, count))
-    count = max(count, 0, *(_number(place, own) for own in rules.at_least))
+    count = max(count, 0, *(_number(place, minimum) for minimum in rules.at_least))
     times = place.value(rules.times, 1) * (2 if place.value(rules.doubled_by) else 1)
     times = min(times, place.value(rules.times_at_most, times))
     return int(max(count * times, 0))
@@ -312,7 +330,9 @@ def without_implied_requests(resources: dict[str, Any]) -> dict[str, Any]:
     The request of an extended resource always equals its limit.
     """
     implied = {CPU, MEMORY, "ephemeral-storage"} - resources.get("requests", {}).keys()
-    limits = {name: own for name, own in resources.get("limits", {}).items() if name not in implied}
+    limits = {
+        name: limit for name, limit in resources.get("limits", {}).items() if name not in implied
+    }
     return {**resources, "limits": limits}
 
 
@@ -322,17 +342,21 @@ def _with_steps(spec: dict[str, Any], steps: Sequence[tuple[str, Place]]) -> dic
     for name, place in steps:
         merged[name] = _overridden(merged.get(name, {}), place.setting(RESOURCES, {}))
     containers = [
-        {"name": n, RESOURCES: without_implied_requests(own)} for n, own in merged.items()
+        {"name": n, RESOURCES: without_implied_requests(resources)}
+        for n, resources in merged.items()
     ]
     return {**spec, CONTAINERS: containers} if containers else spec
 
 
-def _overridden(own: dict[str, Any], stated: dict[str, Any]) -> dict[str, Any]:
-    return {side: own.get(side, {}) | stated.get(side, {}) for side in ("requests", "limits")}
+def _overridden(defaults: dict[str, Any], stated: dict[str, Any]) -> dict[str, Any]:
+    return {side: defaults.get(side, {}) | stated.get(side, {}) for side in ("requests", "limits")}
 
 
 def with_value(document: dict[str, Any], path: str, value: Any) -> dict[str, Any]:
-    """Return a copy of nested dicts with another value at a dotted path. An empty one removes it."""
+    """Return a copy of nested dicts with another value at a dotted path.
+
+    An empty one removes it.
+    """
     first, dot, rest = path.partition(".")
     value = with_value(document.get(first, {}), rest, value) if dot else value
     return {key: part for key, part in {**document, first: value}.items() if part or key != first}
@@ -340,14 +364,16 @@ def with_value(document: dict[str, Any], path: str, value: Any) -> dict[str, Any
 
 def main_index(containers: list[dict[str, Any]], rules: PodRules) -> int:
     """Return the position of the container that runs the operator's program."""
-    return next((n for n, own in enumerate(containers) if own.get("name") == rules.container), 0)
+    return next(
+        (n for n, container in enumerate(containers) if container.get("name") == rules.container), 0
+    )
 
 
 def _with_resources(spec: dict[str, Any], rules: PodRules, stated: Any) -> dict[str, Any]:
     containers = list(spec.get("containers", ()))
     if not containers or (
         (stated or rules.default_resources or rules.adds_container)
-        and all(own.get("name") != rules.container for own in containers)
+        and all(container.get("name") != rules.container for container in containers)
     ):
         containers.insert(0, {"name": rules.container or "main"})
     index = main_index(containers, rules)
@@ -366,7 +392,7 @@ def _with_anti_affinity(
     key = place.value(fields.topology_key) or "kubernetes.io/hostname"
     term = {
         "topologyKey": key,
-        "labelSelector": {"matchLabels": {own: labels[own] for own in fields.selects}},
+        "labelSelector": {"matchLabels": {key: labels[key] for key in fields.selects}},
     }
     required = place.value(fields.type) in fields.required
     path = f"{ANTI_AFFINITY}.{REQUIRED if required else PREFERRED}"

@@ -46,7 +46,10 @@ class Stage(Record):
     doubt: str = ""
     """The reason why a problem of these pods may not occur; empty if it is certain."""
     best_case: PodSet | None = None
-    """The pods if all that `doubt` names is in their favour. If they do not fit, that is certain."""
+    """The pods if all that `doubt` names is in their favour.
+
+    If they do not fit, that is certain.
+    """
 
 
 Stages = Iterator[Stage | str]
@@ -75,7 +78,9 @@ def _reached_stages(workflow: Place) -> Stages:
     while calls:
         name, caller, conditional = calls.popleft()
         place = templates.get(name)
-        has_pod = place is not None and any(place.below(own) is not None for own in _POD_TYPES)
+        has_pod = place is not None and any(
+            place.below(pod_type) is not None for pod_type in _POD_TYPES
+        )
         # Only the direct caller passes its placement on to a pod.
         if (key := (name, caller if has_pod else "")) in seen:
             continue
@@ -87,7 +92,7 @@ def _reached_stages(workflow: Place) -> Stages:
         elif has_pod:
             yield _template_stage(place, templates.get(caller), workflow, conditional=conditional)
         else:
-            for step in (own for part in WORKFLOW_CALLS for own in place.places_below(part)):
+            for step in (call for part in WORKFLOW_CALLS for call in place.places_below(part)):
                 if other := _first_of(step, ("templateRef", "inline")):
                     yield f"the field {other} in template {name} is not modelled"
                     continue
@@ -111,15 +116,20 @@ def _template_stage(
         rules = placement_in([layer], {})
         if layer.below("affinity") is not None:
             rules.setdefault("affinity", {})
-        spec |= {key: own for key, own in rules.items() if layer is not caller or key != _PRIORITY}
+        spec |= {
+            key: path for key, path in rules.items() if layer is not caller or key != _PRIORITY
+        }
     pod_type = "container" if place.below("script") is None else "script"
     main = place.rules.container, replace(place, paths={RESOURCES: f"{pod_type}.resources"})
     sidecars, inits = (
-        [(own.name, replace(own, paths={RESOURCES: RESOURCES})) for own in place.places_below(part)]
+        [
+            (sidecar.name, replace(sidecar, paths={RESOURCES: RESOURCES}))
+            for sidecar in place.places_below(part)
+        ]
         for part in WORKFLOW_CONTAINERS
     )
-    spec[CONTAINERS] = [_container(*own) for own in (main, *sidecars)]
-    spec["initContainers"] = [_container(*own) for own in inits]
+    spec[CONTAINERS] = [_container(*named_place) for named_place in (main, *sidecars)]
+    spec["initContainers"] = [_container(*init) for init in inits]
     pods = replace(pods, inherited=layers[1:], containers=(main, *sidecars, *inits))
     if "{{" in repr(spec):
         return f"the placement of {name} has a parameter"

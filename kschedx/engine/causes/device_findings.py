@@ -110,7 +110,10 @@ class NotSelected(Obstacle):
     def describe_values(self) -> str:
         return join_names(
             [
-                f"{_last_name(source)} is {'missing' if value is None else value + self._near_miss_hint(value)}"
+                (
+                    f"{_last_name(source)} is "
+                    f"{'missing' if value is None else value + self._near_miss_hint(value)}"
+                )
                 for source, value in self.readings
                 if source != "device.driver"
             ]
@@ -365,7 +368,9 @@ def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:
             groups_by_text.setdefault(key, []).append(group)
     for (text, every), members in groups_by_text.items():
         obstacles = [group.obstacle for group in members if group.obstacle is not None]
-        values = list(filter(None, dict.fromkeys(own.describe_values() for own in obstacles)))
+        values = list(
+            filter(None, dict.fromkeys(obstacle.describe_values() for obstacle in obstacles))
+        )
         holders = list(dict.fromkeys(name for obstacle in obstacles for name in obstacle.holders()))
         more = f" ({join_names(values)})" if values else ""
         more += f" by {join_names(holders)}" if holders else ""

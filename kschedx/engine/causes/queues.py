@@ -164,7 +164,10 @@ class TooFewPods(Cause):
     def sentence(self) -> str:
         exist = agree(self.pods, "exists", "exist")
         if self.role:
-            return f"task {self.role} needs {format_count(self.needed, 'pod')}, but {self.pods} {exist}"
+            return (
+                f"task {self.role} needs {format_count(self.needed, 'pod')}, "
+                f"but {self.pods} {exist}"
+            )
         return f"{format_count(self.needed, 'pod')} must start together, but {self.pods} {exist}"
 
 

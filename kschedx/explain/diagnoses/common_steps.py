@@ -37,7 +37,7 @@ def wait_step(evidence: Evidence) -> ManualStep | None:
         lost = [v.pod.key for v in preemption.victims if not v.pod.owner and not v.terminating]
         manifest, it = agree(len(lost), "manifest", "manifests"), agree(len(lost), "it", "them")
         save = f"Save the {manifest} of {name_pods(lost, evidence)} if you need {it} again."
-        return advise_waiting("Wait.", *[save] * bool(lost))
+        return advise_waiting("Wait.", save) if lost else advise_waiting("Wait.")
     return advise_waiting("Wait for the new node.") if evidence.gets_new_node else None
 
 
@@ -51,7 +51,7 @@ def recreate_step(evidence: Evidence, *notes: str) -> ManualStep:
     pod, owner = evidence.pod, evidence.pod.metadata.controller
     if owner is None:
         command = recreate_command(pod, (), evidence.snapshot) if evidence.exists else ""
-        save = ("Save the pod's manifest first.",) * (not command)
+        save = () if command else ("Save the pod's manifest first.",)
         notes = ("It has no controller.", *save, *notes)
         return ManualStep("Delete the pod and create it again.", notes, command)
     kind = workload_kind(owner)
@@ -88,7 +88,10 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
     elif shortage is not None and not shortage.too_small:
         room = "a pod slot" if shortage.resource == PODS else evidence.unit(shortage.resource).noun
         yield ManualStep(
-            f"Free {room} on {shortage.closest}: ask the owners of its pods which can shrink or end.",
+            (
+                f"Free {room} on {shortage.closest}: "
+                "ask the owners of its pods which can shrink or end."
+            ),
             ("The pod's other rules must hold there too.",),
             confirm=kubectl("describe", "node", shortage.closest),
         )

@@ -41,7 +41,7 @@ class BaseDiagnosis(Record, Generic[E]):
 
     @classmethod
     def recognize(cls, evidence: E) -> Self | None:
-        """Return the diagnosis if it applies. It is called only if no earlier one of its table does."""
+        """Return the diagnosis if it applies. Of a table, the first that applies wins."""
         raise NotImplementedError
 
     def reason(self, evidence: E) -> str:
@@ -75,7 +75,7 @@ class Diagnosis(BaseDiagnosis[Evidence]):
     is_fault: ClassVar[bool] = False
     """Whether something is wrong with a workload even if none of its pods is missing."""
     is_open: ClassVar[bool] = False
-    """Whether it names only a symptom, so that a Warning or a failing condition may be the cause."""
+    """Whether it names only a symptom, so a Warning or a failing condition may be the cause."""
     shows_funnel: ClassVar[bool] = True
     """Whether a table of the rejecting nodes can add to the sentences."""
     tells_if_tried: ClassVar[bool] = False
@@ -107,7 +107,7 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         return ()
 
     def foreign_rule(self, evidence: Evidence) -> ForeignRule | None:
-        """Return the difference from the pod's template that the answer adds to the story, if any."""
+        """Return the difference from the pod's template that the answer adds to the story."""
         return next(iter(foreign_rules(evidence)), None)
 
     def needs_funnel(self, evidence: Evidence) -> bool:
@@ -115,7 +115,7 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         return self.shows_funnel and bool(evidence.left) and len(evidence.funnel.groups) > 1
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str] | None:
-        """Return a node and a resource, such as ("n1", "cpu"), if the report should list its users."""
+        """Return a node and a resource, such as ("n1", "cpu"), whose users the report lists."""
         return None
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:
@@ -138,5 +138,8 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         return not any(isinstance(edit, self.useless) for edit in edits)
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterable[ManualStep]:
-        """Yield advice to add to the fixes with the `offered` edits; by default only if there is none."""
+        """Yield advice to add to the fixes with the `offered` edits.
+
+        By default, only if there is no such fix.
+        """
         return () if offered else last_resort_steps(evidence)

@@ -90,9 +90,13 @@ class OtherCause(Diagnosis):
         """Yield remarks that quote the newest events about problems of the pod or its claims."""
         for item in event_subjects([evidence.pod], evidence.snapshot):
             events = (
-                own for own in events_of(evidence.snapshot, item) if own.warning or own.phrases
+                reported
+                for reported in events_of(evidence.snapshot, item)
+                if reported.warning or reported.phrases
             )
-            for event in [own for own in events if own.reason != "FailedScheduling"][:_MAX_EVENTS]:
+            for event in [reported for reported in events if reported.reason != "FailedScheduling"][
+                :_MAX_EVENTS
+            ]:
                 times = f", {event.times} times" if event.times > 1 else ""
                 text = f": {event.text}" if event.text else ""
                 whose = "the pod" if item is evidence.pod else f"claim {item.name}"

@@ -1,4 +1,4 @@
-"""The rules that keep a pod Pending although its template did not ask for them, and their source."""
+"""The rules that keep a pod Pending although its template lacks them, and their source."""
 
 from __future__ import annotations
 
@@ -108,7 +108,7 @@ class ForeignRule(Record):
 
 
 def foreign_rules(evidence: Evidence) -> tuple[ForeignRule, ...]:
-    """Return the differences from the template that keep the pod off a node, deciding ones first."""
+    """Return the differences from the template that keep the pod off a node, deciding first."""
     if not evidence.exists or evidence.pod.spec.node_name or evidence.what_if.outdated:
         return ()
     differences = evidence.template_differences
@@ -202,9 +202,11 @@ def _lost_priority(evidence: Evidence) -> bool:
     """Return whether the template's PriorityClass would let the pod evict more pods."""
     written = controllers(evidence.pod, evidence.snapshot)[0].template.spec.priority_class_name
     item = evidence.snapshot.get(PriorityClass, written)
-    wanted, own = item.value if item else 0, evidence.attempt.pod.priority
+    wanted, priority = item.value if item else 0, evidence.attempt.pod.priority
     nodes = (evidence.cluster.nodes[name] for name in evidence.funnel.left_nodes)
-    return own < wanted and any(own <= pod.priority < wanted for node in nodes for pod in node.pods)
+    return priority < wanted and any(
+        priority <= pod.priority < wanted for node in nodes for pod in node.pods
+    )
 
 
 def annotation_adding(label: str, evidence: Evidence) -> str:
@@ -231,7 +233,8 @@ def webhook_step(action: str) -> ManualStep:
 def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
     """Return the step that stops a namespace from adding a nodeSelector.
 
-    If `annotation` is empty, the selector is OpenShift's default, which an empty annotation overrides.
+    If `annotation` is empty, the selector is OpenShift's default, which an empty annotation
+    overrides.
     """
     pod, key = evidence.pod, annotation or OPENSHIFT_SELECTOR
     then = ", and recreate the pod" if evidence.exists else ""

@@ -43,8 +43,8 @@ class RolloutStuck(Diagnosis):
 
     code = "rollout-stuck"
     helps = (
-        "Let the rollout stop an old pod first with maxSurge 0 and maxUnavailable 1, or add a node. "
-        "With one replica, the first means downtime."
+        "Let the rollout stop an old pod first with maxSurge 0 and maxUnavailable 1, "
+        "or add a node. With one replica, the first means downtime."
     )
 
     deployment: str
@@ -137,7 +137,10 @@ class RolloutStuck(Diagnosis):
             case room.HostPortTaken(holder=holder):
                 return f"needs that port, which {evidence.name(holder)} uses on {self.node}"
             case room.ClaimInUse(pods=pods) if pods:
-                return f"needs that claim, which is ReadWriteOncePod and used by {evidence.name(pods[0])}"
+                return (
+                    "needs that claim, "
+                    f"which is ReadWriteOncePod and used by {evidence.name(pods[0])}"
+                )
             case neighbours.PodToBeApartFrom() | neighbours.RepelledByPod():
                 domain = domain_word(cause.topology_key)
                 return f"may not share a {domain} with {old}, and has no other {domain} to go to"
@@ -192,7 +195,7 @@ def _main_cause(causes: Iterable[Cause]) -> Cause:
 
 
 def leaving_pods(evidence: Evidence) -> tuple[tuple[str, ...], tuple[Pod, ...]]:
-    """Return (nodes, pods): the nodes that will have room, and the terminating pods that hold it."""
+    """Return (nodes, pods): nodes that will have room, and the terminating pods that hold it."""
     if evidence.situation is not Situation.WAITING_FOR_TERMINATING:
         return (), ()
     nodes: tuple[str, ...]
@@ -258,7 +261,9 @@ class TerminationStuck(Diagnosis):
         ago = format_age(self.overdue_seconds)
         ago = ago if evidence.snapshot.taken_at else f"at least {ago}"
         more = f", like {self.stuck_count - 1} more" if self.stuck_count > 1 else ""
-        yield f"That pod should have ended {ago} ago, but still counts on {pod.spec.node_name}{more}."
+        yield (
+            f"That pod should have ended {ago} ago, but still counts on {pod.spec.node_name}{more}."
+        )
         yield from tell_obstacle(self.node, evidence)
         node = evidence.cluster.nodes.get(pod.spec.node_name)
         if node is not None and node.node.readiness not in ("", "True"):
@@ -327,7 +332,7 @@ class WaitsForTermination(Diagnosis):
 
 
 class NominationOutdated(Diagnosis):
-    """The pod is nominated to a node, but would not fit there even once the preempted pods are gone.
+    """The pod is nominated to a node, but would not fit there even without the preempted pods.
 
     The node has changed since the preemption, or another pod has taken the room.
     """
@@ -350,7 +355,10 @@ class NominationOutdated(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         if evidence.preemption is not None and evidence.preemption.victims:
             victims = name_pods((each.pod.key for each in evidence.preemption.victims), evidence)
-            return f"it no longer fits its nominated node {self.node}, and has to evict {victims} from {evidence.preemption.nodes[0]}"
+            return (
+                f"it no longer fits its nominated node {self.node}, "
+                f"and has to evict {victims} from {evidence.preemption.nodes[0]}"
+            )
         return f"it is nominated to {self.node}, but no longer fits there"
 
     def story(self, evidence: Evidence) -> Iterator[str]:

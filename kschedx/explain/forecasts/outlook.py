@@ -51,7 +51,7 @@ def controller_outlook(needs: Iterable[Need], normally: str) -> tuple[str, str]:
 def default_outlook(
     evidence: Evidence, waiting: str = "", *, with_autoscaler: bool = True, no_preemption: str = ""
 ) -> Iterator[str]:
-    """Yield sentences on whether waiting, preemption or an autoscaler helps a pod that fits no node.
+    """Yield sentences on whether waiting, preemption or an autoscaler helps a pod without a node.
 
     `waiting` is a sentence on what the pod waits for. By default, it is derived from the causes on
     the nodes. Set `with_autoscaler` to false if the caller has already described the autoscaler's
@@ -100,11 +100,15 @@ def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
     by_workload: dict[str, list[str]] = {}
     for key in keys:
         by_workload.setdefault(evidence.workload_of(pods[key]), []).append(key)
-    if len(by_workload) > 1 and all(len(own) == 1 for own in by_workload.values()):
-        return f"pods {few_names([evidence.name(own[0]) for own in by_workload.values()])}"
+    if len(by_workload) > 1 and all(len(pod_keys) == 1 for pod_keys in by_workload.values()):
+        return (
+            f"pods {few_names([evidence.name(pod_keys[0]) for pod_keys in by_workload.values()])}"
+        )
     names = [
-        f"pod {evidence.name(own[0])}" if len(own) == 1 else f"{len(own)} pods of {workload}"
-        for workload, own in by_workload.items()
+        f"pod {evidence.name(pod_keys[0])}"
+        if len(pod_keys) == 1
+        else f"{len(pod_keys)} pods of {workload}"
+        for workload, pod_keys in by_workload.items()
     ]
     if len(names) > MAX_NAMES_LISTED:
         others = sum(map(len, list(by_workload.values())[2:]))
@@ -113,7 +117,7 @@ def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
 
 
 def _what_it_waits_for(evidence: Evidence) -> str:
-    """Return a sentence such as "It waits until n1 is uncordoned."; empty if waiting cannot help."""
+    """Return a sentence such as "It waits until n1 is uncordoned."; empty if that cannot help."""
     if (after := evidence.what_if.after_terminating) is not None:
         pods = name_pods((each.pod.key for each in after.pods), evidence)
         have = agree(len(after.pods), "has", "have")

@@ -1,4 +1,4 @@
-"""Whether an autoscaler would add a node for a pod: the forecast, corrected by events and the clock."""
+"""Whether an autoscaler would add a node for a pod: the forecast, corrected by events and time."""
 
 import enum
 from typing import Final
@@ -39,7 +39,7 @@ class Obstacle(enum.StrEnum):
 
 
 def obstacle_in(failure: str) -> Obstacle:
-    """Classify a cloud's error on creating a machine: quota, no machine available, or other fault."""
+    """Classify an error on creating a machine: quota, no machine available, or other fault."""
     meanings = {phrase.meaning for phrase in phrases_in(failure)}
     if Meaning.QUOTA in meanings:
         return Obstacle.QUOTA
@@ -148,7 +148,7 @@ class ScaleUp(Record):
     other_obstacles: Hidden[frozenset[Obstacle]] = frozenset()
     """What holds back the node groups that would not take the pod anyway."""
     event: ScaleUpEvent | None = None
-    """The autoscaler's event on the pod, if it corrects or adds to the prediction; otherwise null."""
+    """The autoscaler's event on the pod, if it corrects or adds to the prediction; else null."""
 
     @published
     def adds(self) -> bool | None:
@@ -212,8 +212,8 @@ class ScaleUp(Record):
         if self.node is not None:
             if not self.reported:
                 return (
-                    f"{self.autoscaler} may or may not add a node: one of {self.node.message} would "
-                    "take the pod, but the autoscaler's status was not read"
+                    f"{self.autoscaler} may or may not add a node: one of {self.node.message} "
+                    "would take the pod, but the autoscaler's status was not read"
                 )
             but = f", but {self.trouble}" if self.trouble else ""
             return f"{self.autoscaler} {self.node.verb} a node{but}"
@@ -256,7 +256,7 @@ _TAINT: Final = lazy_compile(
 
 
 def with_events(forecast: ScaleUp | None, home: Home, waited: int | None) -> ScaleUp | None:
-    """Return the predicted scale-up, corrected by the autoscaler's newest event and by the clock."""
+    """Return the predicted scale-up, corrected by the autoscaler's newest event and the clock."""
     pod, cluster = home.pod, home.cluster
     events = [
         event
@@ -267,9 +267,11 @@ def with_events(forecast: ScaleUp | None, home: Home, waited: int | None) -> Sca
         return forecast and _with_clock(forecast, cluster, waited or 0)
     # With two autoscalers, one keeps declining the pods that the other one serves.
     newest = {_author(event): event for event in reversed(events)}
-    latest = next((own for own in newest.values() if own.reason in _ADDING), events[0])
+    latest = next(
+        (reported for reported in newest.values() if reported.reason in _ADDING), events[0]
+    )
     if latest.phrase(Meaning.BACKOFF, Meaning.GROUP_NOT_READY):
-        latest = next((own for own in events if own.reason in _FAILED), latest)
+        latest = next((reported for reported in events if reported.reason in _FAILED), latest)
     latest = next(later_group_failures(latest, cluster.snapshot), latest)
     author, event = _author(latest), _read(latest, cluster)
     if author == CLUSTER_AUTOSCALER and _may_mean_other_pools(event, forecast, home):
@@ -321,7 +323,7 @@ def _may_mean_other_pools(event: ScaleUpEvent, forecast: ScaleUp | None, home: H
 
 
 def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUp:
-    """Return the forecast with a doubt if the new node should have been begun, or joined, long ago."""
+    """Add a doubt to the forecast if the new node should have been created or joined long ago."""
     node, snapshot = forecast.node, cluster.snapshot
     if node is None or not forecast.adds:
         return forecast
@@ -353,7 +355,7 @@ def _read(event: Reported, cluster: ClusterView) -> ScaleUpEvent:
             return ScaleUpEvent(event.reason, "reports that it is adding a node", adds=True)
         message = f"began to add a node {format_duration(age)} ago, but none has taken the pod"
         return ScaleUpEvent(event.reason, message, adds=False, obstacle=Obstacle.FAULT)
-    phrases = [own for meaning in _OBSTACLES if (own := event.phrase(meaning))]
+    phrases = [phrase for meaning in _OBSTACLES if (phrase := event.phrase(meaning))]
     obstacle = _OBSTACLES[phrases[0].meaning] if phrases else None
     if event.reason in _FAILED:
         message, obstacle = "has failed to add a node", obstacle or Obstacle.FAULT

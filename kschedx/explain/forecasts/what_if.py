@@ -136,7 +136,10 @@ class PreemptionSummary(Record):
             nodes = format_count(self.nothing_to_evict_count, "node")
             yield f"{nodes} {verb} no pods of lower priority"
         for subject, count in self.still_rejected.items():
-            yield f"{subject} on {format_count(count, 'node')} even without all pods of lower priority"
+            yield (
+                f"{subject} on {format_count(count, 'node')} even "
+                "without all pods of lower priority"
+            )
         if self.not_helpful_count:
             yield f"evicting pods does not help on {format_count(self.not_helpful_count, 'node')}"
 
@@ -202,7 +205,7 @@ class Deadlock(Record):
     nodes: NodeNames
     """The node that the pod would get without the older pods; several if they tie."""
     because: Hidden[str] = ""
-    """A clause on why the older pods stay, such as "as maxUnavailable 1 is used up"; may be empty."""
+    """A clause on why the older pods stay, such as "as maxUnavailable 1 is used up", or ""."""
 
     @published
     def message(self) -> str:
@@ -265,7 +268,7 @@ def _rollout_command(workload: ObjectName) -> str:
 
 
 class ByHand(Record):
-    """A what-if result: the pod fits without lower-priority pods that the scheduler does not evict."""
+    """A what-if result: the pod fits without lower-priority pods that are not evicted."""
 
     pods: tuple[str, ...]
     """The pods ("namespace/name") that would have to be deleted."""
@@ -288,7 +291,7 @@ class WhatIf(Record):
     preempts_on: Hidden[tuple[str, ...]] = ()
     """The cordoned or unhealthy nodes on which the pod would preempt, once they have recovered."""
     fits_on: Hidden[tuple[str, ...]] = ()
-    """The unhealthy nodes that the pod fits once they have recovered, and stopped their old pods."""
+    """Unhealthy nodes that the pod fits once they recover, and have stopped their old pods."""
 
     @property
     def recoverable(self) -> frozenset[str]:

@@ -36,7 +36,7 @@ class AdmissionCheckOpen(AdmissionDiagnosis):
         verdict = evidence.verdict
         if verdict.had_quota and verdict.state is AdmissionState.RESERVED and not verdict.eviction:
             states = evidence.workload.status.admission_checks
-            return cls(tuple(own.name for own in states if own.state != "Ready"))
+            return cls(tuple(check.name for check in states if check.state != "Ready"))
         return None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
@@ -94,7 +94,10 @@ class AdmittedButSuspended(AdmissionDiagnosis):
         return cls() if evidence.queued.is_not_resumed and not evidence.verdict.eviction else None
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
-        yield f"Kueue admitted it{evidence.ago('Admitted')}, and normally resumes a Job within seconds."
+        yield (
+            f"Kueue admitted it{evidence.ago('Admitted')}, "
+            "and normally resumes a Job within seconds."
+        )
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         yield check_controller()
@@ -136,7 +139,7 @@ class AdmissionNotChecked(AdmissionDiagnosis):
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         if evidence.queued.workload is None:
             return cls("the snapshot has none of Kueue's Workloads")
-        if parts := [own for own in evidence.verdict.not_checked if own.decisive]:
+        if parts := [part for part in evidence.verdict.not_checked if part.decisive]:
             return cls(sentences.gap(parts[0], evidence))
         unknown = evidence.hopeless or evidence.verdict.obstacle is Obstacle.NOT_READ
         return cls("not all of Kueue's queues were read") if unknown else None
@@ -174,11 +177,14 @@ class AdmissibleNow(AdmissionDiagnosis):
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         verdict, wanted = evidence.verdict, evidence.queued.pod_count
-        count = sum(own.count for own in verdict.pod_sets)
+        count = sum(quota.count for quota in verdict.pod_sets)
         part = f"{count} of its {wanted} pods" if count < wanted else "it"
         yield f"{evidence.queue_name} has room for {part}{sentences.in_flavors(evidence)}."
         if verdict.checks:
-            yield f"It must then pass the admission check {few_names(verdict.checks)}, which is not checked."
+            yield (
+                f"It must then pass the admission check {few_names(verdict.checks)}, "
+                "which is not checked."
+            )
 
     def outlook(self, evidence: AdmissionEvidence) -> Iterator[str]:
         if evidence.workload.metadata.uid and not evidence.snapshot.has_what_if_changes:
@@ -202,9 +208,9 @@ class VictimsNotLeaving(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         victims = evidence.verdict.victims
-        evictions = (evidence.kueue.replay.workloads[own.key].eviction for own in victims)
-        recorded = victims and all(own and own.recorded for own in evictions)
-        return cls(tuple(own.key for own in victims)) if recorded else None
+        evictions = (evidence.kueue.replay.workloads[workload.key].eviction for workload in victims)
+        recorded = victims and all(eviction and eviction.recorded for eviction in evictions)
+        return cls(tuple(workload.key for workload in victims)) if recorded else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         are, hold = agree(len(self.victims), "is", "are"), agree(len(self.victims), "holds", "hold")
@@ -212,7 +218,10 @@ class VictimsNotLeaving(AdmissionDiagnosis):
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         victim, name = evidence.about(self.victims[0]), evidence.name(self.victims[0])
-        yield f"Kueue evicted {name}{victim.ago('Evicted')}, and counts its quota until its pods are gone."
+        yield (
+            f"Kueue evicted {name}{victim.ago('Evicted')}, "
+            "and counts its quota until its pods are gone."
+        )
         for pod in victim.queued.pods[:1]:
             held = f", with the finalizer {few_names(pod.metadata.finalizers)}"
             state = "is still Terminating" if pod.terminating else "has not been deleted"
@@ -242,7 +251,7 @@ class EvictsOthers(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         victims = evidence.verdict.victims
-        return cls(tuple(own.key for own in victims)) if victims else None
+        return cls(tuple(workload.key for workload in victims)) if victims else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         return f"Kueue would first evict {evidence.names(self.victims)}"
@@ -288,7 +297,10 @@ class BehindTheHead(AdmissionDiagnosis):
         head, name = evidence.about(self.head), evidence.name(self.head)
         yield from sentences.place(evidence)
         if head.queue is not evidence.queue:
-            yield f"{name} is the head of {head.queue_name}, and has first claim on the cohort's quota."
+            yield (
+                f"{name} is the head of {head.queue_name}, "
+                "and has first claim on the cohort's quota."
+            )
         elif evidence.queue.spec.queueing_strategy == "StrictFIFO":
             yield f"{evidence.queue_name} is StrictFIFO, so Kueue tries nothing behind its head."
         if head.verdict.behind != evidence.workload.key:
@@ -321,8 +333,8 @@ class QuotaUsed(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        own = next(iter(evidence.shortfalls), None)
-        return cls(own.flavor, own.resource, missing(own)) if own else None
+        shortfall = next(iter(evidence.shortfalls), None)
+        return cls(shortfall.flavor, shortfall.resource, missing(shortfall)) if shortfall else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         return sentences.lacks(evidence)
@@ -336,7 +348,10 @@ class QuotaUsed(AdmissionDiagnosis):
 
     def outlook(self, evidence: AdmissionEvidence) -> Iterator[str]:
         amount = evidence.unit(evidence.shortfalls[0]).amount(self.missing, needed=True)
-        yield f"It waits until others give back at least {amount}, and may evict none that would make room."
+        yield (
+            f"It waits until others give back at least {amount}, "
+            "and may evict none that would make room."
+        )
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         for key in evidence.holders(evidence.shortfalls[0]):
@@ -357,12 +372,14 @@ class PreemptionNotAllowed(QuotaUsed):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        short = [own for own in evidence.shortfalls if isinstance(own, QuotaInUse)]
+        short = [
+            shortfall for shortfall in evidence.shortfalls if isinstance(shortfall, QuotaInUse)
+        ]
         if not short:
             return None
         policy, setting = evidence.queue.spec.preemption, ""
-        lower = [(own, *evidence.held_by_lower(own)) for own in short]
-        if not all(here + borrowed >= own.missing for own, here, borrowed in lower):
+        lower = [(shortage, *evidence.held_by_lower(shortage)) for shortage in short]
+        if not all(here + borrowed >= shortfall.missing for shortfall, here, borrowed in lower):
             return None
         if policy.within_cluster_queue == NEVER and all(h >= o.missing for o, h, _ in lower):
             setting = "withinClusterQueue"
@@ -423,7 +440,7 @@ def diagnose_admission(
     evidence: AdmissionEvidence, kinds: Iterable[type[AdmissionDiagnosis]] = ADMISSION_DIAGNOSES
 ) -> AdmissionDiagnosis:
     """Return the first diagnosis that applies."""
-    found = (own for kind in kinds if (own := kind.recognize(evidence)) is not None)
+    found = (diagnosis for kind in kinds if (diagnosis := kind.recognize(evidence)) is not None)
     return next(found, AdmissionNotChecked("a new try could end otherwise than Kueue's last one"))
 
 

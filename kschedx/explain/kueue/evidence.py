@@ -99,7 +99,7 @@ class NodeCheck(Record):
         self, workload: KueueWorkload, quotas: Sequence[PodSetQuota], snapshot: Snapshot
     ) -> Iterator[Pod]:
         """Yield the pods of a Workload as admission leaves them: with what the flavors add."""
-        templates = {own.name: own.template for own in workload.spec.pod_sets}
+        templates = {pod_set.name: pod_set.template for pod_set in workload.spec.pod_sets}
         admission = Admission(snapshot, self.server)
         for quota in (quota for quota in quotas if quota.name in templates):
             template = templates[quota.name]
@@ -157,7 +157,10 @@ class KueueView:
         self.snapshot = snapshot
         self.index = index or QueuedIndex(snapshot)
         self.quick = False
-        """Whether to use Kueue's last try of each Workload. An overview has no time for new ones."""
+        """Whether to use Kueue's last try of each Workload.
+
+        An overview has no time for new ones.
+        """
         self.lower: dict[tuple[str, Slot, int], tuple[int, int]] = {}
         """The cache of `AdmissionEvidence.held_by_lower`."""
 
@@ -168,7 +171,9 @@ class KueueView:
     @cached_property
     def idle(self) -> AdmissionReplay:
         """A replay in which all quota stays free, because all Workloads are deactivated."""
-        waiting = (own.workload for own in self.replay.workloads.values() if own.obstacle)
+        waiting = (
+            verdict.workload for verdict in self.replay.workloads.values() if verdict.obstacle
+        )
         inactive = (
             replace(w, spec=replace(w.spec, active=False), status=replace(w.status, admission=None))
             for w in waiting
@@ -183,8 +188,8 @@ class KueueView:
     def local_queues(self) -> dict[str, dict[str, LocalQueue]]:
         """The LocalQueues, by namespace and name."""
         found: dict[str, dict[str, LocalQueue]] = {}
-        for _, own in sorted(self.snapshot.all(LocalQueue).items()):
-            found.setdefault(own.namespace, {})[own.name] = own
+        for _, local_queue in sorted(self.snapshot.all(LocalQueue).items()):
+            found.setdefault(local_queue.namespace, {})[local_queue.name] = local_queue
         return found
 
     @cached_property
@@ -193,24 +198,24 @@ class KueueView:
         found, by_root = {}, dict[str, dict[Slot, dict[str, QuotaAccount]]]()
         for name, queue in self.replay.cluster_queues.items():
             tree = found[name] = by_root.setdefault(queue.cohorts[-1], {}) if queue.cohorts else {}
-            for own in queue.quotas:
-                tree.setdefault((own.flavor, own.resource), {})[name] = own
+            for quota in queue.quotas:
+                tree.setdefault((quota.flavor, quota.resource), {})[name] = quota
         return found
 
     def around(self, queues: Iterable[str], changed: Iterable[Object] = ()) -> KueueView:
-        """Return a view with changed objects, and only the Workloads that these queues can affect."""
+        """Return a view with changed objects, and only the Workloads that these queues affect."""
         trees = [self.trees.get(name) for name in queues]
-        names = {n for n, tree in self.trees.items() if any(tree is own for own in trees)}
+        names = {n for n, tree in self.trees.items() if any(tree is known for known in trees)}
         verdicts = self.replay.workloads.values()
         near = (
             v for v in verdicts if v.cluster_queue in names or v.cluster_queue not in self.trees
         )
-        snapshot = self._with_only(own.workload for own in near)
+        snapshot = self._with_only(verdict.workload for verdict in near)
         return KueueView(snapshot.with_objects(changed), self.index)
 
     def _with_only(self, workloads: Iterable[KueueWorkload]) -> Snapshot:
         objects = dict(self.snapshot.objects)
-        objects[KueueWorkload] = {own.key: own for own in workloads}
+        objects[KueueWorkload] = {workload.key: workload for workload in workloads}
         return replace(self.snapshot, objects=objects, has_what_if_changes=True)
 
 
@@ -283,9 +288,11 @@ class AdmissionEvidence(Record, dict=True):
     @cached_property
     def siblings(self) -> list[KueueWorkload]:
         """The Workloads of its owner that have no quota. A Deployment has one for each pod."""
-        linked = (own.workload for own in self.kueue.index.by_owner[self.queued.owner])
-        verdicts = (self.kueue.replay.workloads.get(own.key) for own in linked if own)
-        return [own.workload for own in verdicts if own and not own.had_quota]
+        linked = (sibling.workload for sibling in self.kueue.index.by_owner[self.queued.owner])
+        verdicts = (
+            self.kueue.replay.workloads.get(workload.key) for workload in linked if workload
+        )
+        return [verdict.workload for verdict in verdicts if verdict and not verdict.had_quota]
 
     def about(self, key: str) -> AdmissionEvidence:
         """Return the evidence about another Workload."""
@@ -320,10 +327,10 @@ class AdmissionEvidence(Record, dict=True):
         if (last := verdict.last_try) is None:
             return self._idle if self._idle and self._idle.obstacle else None
 
-        def update(own: Misfit) -> Misfit:
-            if isinstance(own, QuotaInUse):
-                return replace(own, free=min(own.free, self.account(own).free))
-            return own
+        def update(misfit: Misfit) -> Misfit:
+            if isinstance(misfit, QuotaInUse):
+                return replace(misfit, free=min(misfit.free, self.account(misfit).free))
+            return misfit
 
         sets = (replace(p, misfits=tuple(map(update, p.misfits))) for p in last.pod_sets)
         return replace(last, pod_sets=tuple(sets))
@@ -337,53 +344,67 @@ class AdmissionEvidence(Record, dict=True):
     def hopeless(self) -> PodSetQuota | None:
         """The pod set that gets no flavor even if all quota is free, if there is one."""
         idle = self._idle if self.now and self.now.obstacle is Obstacle.NO_FLAVOR else None
-        return next((own for own in idle.pod_sets if own.misfits), None) if idle else None
+        return next((quota for quota in idle.pod_sets if quota.misfits), None) if idle else None
 
     @cached_property
     def stuck(self) -> PodSetQuota | None:
         """The pod set that lacks quota or a flavor, if there is one."""
         tried = self.now.pod_sets if self.now else ()
-        return self.hopeless or next((own for own in tried if own.misfits), None)
+        return self.hopeless or next((quota for quota in tried if quota.misfits), None)
 
     @cached_property
     def shortfalls(self) -> tuple[Shortfall, ...]:
         """What it lacks in the flavor that comes closest, the scarcest resource first."""
         misfits = self.stuck.misfits if self.stuck else ()
-        flavors = dict.fromkeys(own.flavor for own in misfits if isinstance(own, Shortfall))
-        return min(map(self.shortfalls_in, flavors), key=lambda own: _distance(own[0]), default=())
+        flavors = dict.fromkeys(
+            misfit.flavor for misfit in misfits if isinstance(misfit, Shortfall)
+        )
+        return min(
+            map(self.shortfalls_in, flavors),
+            key=lambda shortfalls: _distance(shortfalls[0]),
+            default=(),
+        )
 
     def shortfalls_in(self, flavor: str) -> tuple[Shortfall, ...]:
         """Return what it lacks in one flavor, the scarcest resource first."""
         misfits = self.stuck.misfits if self.stuck else ()
-        found = (own for own in misfits if isinstance(own, Shortfall) and own.flavor == flavor)
+        found = (
+            misfit
+            for misfit in misfits
+            if isinstance(misfit, Shortfall) and misfit.flavor == flavor
+        )
         return tuple(sorted(found, key=_distance, reverse=True))
 
-    def accounts(self, own: Shortfall) -> Mapping[str, QuotaAccount]:
+    def accounts(self, shortage: Shortfall) -> Mapping[str, QuotaAccount]:
         """Return the accounts for what is short, of all ClusterQueues that share it."""
-        return self.kueue.trees[self.verdict.cluster_queue].get((own.flavor, own.resource), {})
+        return self.kueue.trees[self.verdict.cluster_queue].get(
+            (shortage.flavor, shortage.resource), {}
+        )
 
-    def account(self, own: Shortfall) -> QuotaAccount:
+    def account(self, shortage: Shortfall) -> QuotaAccount:
         """Return the account of its own ClusterQueue for what is short."""
-        found = self.accounts(own).get(self.verdict.cluster_queue)
-        return found or QuotaAccount(own.flavor, own.resource, 0, 0, 0, 0, 0, None, None, {})
+        found = self.accounts(shortage).get(self.verdict.cluster_queue)
+        return found or QuotaAccount(
+            shortage.flavor, shortage.resource, 0, 0, 0, 0, 0, None, None, {}
+        )
 
-    def unit(self, own: Shortfall) -> Unit:
+    def unit(self, shortage: Shortfall) -> Unit:
         """Return the one unit for all amounts of a resource that is short."""
-        account = self.account(own)
+        account = self.account(shortage)
         amounts = account.nominal, account.free, account.maximum, *account.holders.values()
-        return Unit.of(own.resource, own.earlier + own.request, amounts)
+        return Unit.of(shortage.resource, shortage.earlier + shortage.request, amounts)
 
-    def borrowers(self, own: Shortfall) -> dict[str, QuotaAccount]:
+    def borrowers(self, shortage: Shortfall) -> dict[str, QuotaAccount]:
         """Return the other ClusterQueues that borrow what is short."""
-        accounts = self.accounts(own).items()
+        accounts = self.accounts(shortage).items()
         return {name: each for name, each in accounts if each.borrowed and name != self.queue.name}
 
-    def holders(self, own: Shortfall) -> list[str]:
+    def holders(self, shortage: Shortfall) -> list[str]:
         """Return the Workloads that hold what is short, here or by borrowing, the largest first."""
-        accounts = self.account(own), *self.borrowers(own).values()
+        accounts = self.account(shortage), *self.borrowers(shortage).values()
         return [k for _, k in sorted((-n, k) for each in accounts for k, n in each.holders.items())]
 
-    def held_by_lower(self, own: QuotaInUse) -> tuple[int, int]:
+    def held_by_lower(self, shortage: QuotaInUse) -> tuple[int, int]:
         """Return how much workloads of lower priority hold in its queue, and borrow in others."""
         priority, verdicts = self.workload.spec.priority, self.kueue.replay.workloads
 
@@ -391,22 +412,26 @@ class AdmissionEvidence(Record, dict=True):
             held = account.holders.items()
             return sum(n for key, n in held if verdicts[key].workload.spec.priority < priority)
 
-        if (key := (self.queue.name, (own.flavor, own.resource), priority)) not in self.kueue.lower:
-            borrowed = sum(min(lower(each), each.borrowed) for each in self.borrowers(own).values())
-            self.kueue.lower[key] = lower(self.account(own)), borrowed
+        if (
+            key := (self.queue.name, (shortage.flavor, shortage.resource), priority)
+        ) not in self.kueue.lower:
+            borrowed = sum(
+                min(lower(each), each.borrowed) for each in self.borrowers(shortage).values()
+            )
+            self.kueue.lower[key] = lower(self.account(shortage)), borrowed
         return self.kueue.lower[key]
 
-    def must_borrow(self, own: QuotaInUse) -> bool:
+    def must_borrow(self, shortage: QuotaInUse) -> bool:
         """Return whether it borrows even after evictions in its queue, unless sharing is fair."""
-        left = self.account(own).used - self.held_by_lower(own)[0]
-        borrows = left + own.earlier + own.request > self.account(own).nominal
+        left = self.account(shortage).used - self.held_by_lower(shortage)[0]
+        borrows = left + shortage.earlier + shortage.request > self.account(shortage).nominal
         return borrows and self.kueue.replay.settings.fair_sharing is None
 
-    def keepers(self, own: Shortfall) -> list[str]:
+    def keepers(self, shortage: Shortfall) -> list[str]:
         """Return the other ClusterQueues whose lendingLimit keeps unused quota from this one."""
         return [
             name
-            for name, each in self.accounts(own).items()
+            for name, each in self.accounts(shortage).items()
             if name != self.queue.name and each.lending_limit is not None
             if (0 if self.hopeless else each.used) < each.nominal - each.lending_limit
         ]
@@ -415,11 +440,13 @@ class AdmissionEvidence(Record, dict=True):
     def uncovered(self) -> Mapping[str, int]:
         """Its requests for the resources that its ClusterQueue does not list."""
         strategy = self.hopeless and self.kueue.replay.settings.resources.quota_check_strategy
-        groups = (own for own in self.queue.spec.resource_groups if own.flavors)
+        groups = (group for group in self.queue.spec.resource_groups if group.flavors)
         covered = {name for group in groups for name in group.covered_resources}
         found = Counter[str]()
-        for own in self.verdict.pod_sets if strategy not in (None, "IgnoreUndeclared") else ():
-            found.update({n: more for n, more in sorted(own.requests.items()) if n not in covered})
+        for quota in self.verdict.pod_sets if strategy not in (None, "IgnoreUndeclared") else ():
+            found.update(
+                {n: more for n, more in sorted(quota.requests.items()) if n not in covered}
+            )
         return +found
 
     @property
@@ -429,7 +456,11 @@ class AdmissionEvidence(Record, dict=True):
             return False
         replay = self.kueue.around([self.queue.name]).replay
         ends = (replay.later(most)[-1:] for most in (1, _MAX_ROUNDS))
-        return any(own.workloads[self.workload.key].obstacle is None for end in ends for own in end)
+        return any(
+            admission_round.workloads[self.workload.key].obstacle is None
+            for end in ends
+            for admission_round in end
+        )
 
     @cached_property
     def assignment(self) -> Sequence[PodSetQuota]:
@@ -446,25 +477,25 @@ class AdmissionEvidence(Record, dict=True):
 
     @property
     def flavors(self) -> list[ResourceFlavor]:
-        names = dict.fromkeys(name for own in self.assignment for name in own.flavors.values())
+        names = dict.fromkeys(name for quota in self.assignment for name in quota.flavors.values())
         return [flavor for name in names if (flavor := self.snapshot.get(ResourceFlavor, name))]
 
     @cached_property
     def fit_now(self) -> NodeFit | None:
         """The fit of its pods once its victims have left, behind those admitted before it."""
-        nodes, own, replay = self.nodes, self.verdict, self.kueue.replay
+        nodes, now, replay = self.nodes, self.verdict, self.kueue.replay
         if nodes is None or not self.assignment:
             return None
-        place = own.workload.spec.priority, own.workload.metadata.creation_timestamp or ""
+        place = now.workload.spec.priority, now.workload.metadata.creation_timestamp or ""
         earlier = (
             pod
             for other in replay.workloads.values()
-            if other.state is AdmissionState.ADMITTED and not other.had_quota and other is not own
+            if other.state is AdmissionState.ADMITTED and not other.had_quota and other is not now
             if (place[0], other.workload.metadata.creation_timestamp or "")
             <= (other.workload.spec.priority, place[1])
             for pod in nodes.pods_of(other.workload, other.pod_sets, self.snapshot)
         )
-        gone = self._pods(victim.key for victim in own.victims)
+        gone = self._pods(victim.key for victim in now.victims)
         return nodes.place(self._planned, gone, list(islice(earlier, _MAX_EARLIER_PODS)))
 
     @cached_property
@@ -476,7 +507,7 @@ class AdmissionEvidence(Record, dict=True):
         now, waits = self.fit_now, self.alone or (self.waits and not self.verdict.victims)
         if not (self.nodes and now and now.unplaced and waits):
             return now
-        holders = (key for key, own in self.kueue.replay.workloads.items() if own.had_quota)
+        holders = (key for key, other in self.kueue.replay.workloads.items() if other.had_quota)
         return self.nodes.place(self._planned, self._pods(holders))
 
     @cached_property
@@ -488,10 +519,16 @@ class AdmissionEvidence(Record, dict=True):
         return [pod for key in keys for pod in self.kueue.index.by_key[key].pods]
 
 
-def _distance(own: Shortfall) -> tuple[bool, float]:
-    return isinstance(own, AboveMaximum), missing(own) / max(1, own.earlier + own.request)
+def _distance(shortage: Shortfall) -> tuple[bool, float]:
+    return isinstance(shortage, AboveMaximum), missing(shortage) / max(
+        1, shortage.earlier + shortage.request
+    )
 
 
-def missing(own: Shortfall) -> int:
+def missing(shortfall: Shortfall) -> int:
     """Return by how much a request exceeds the free quota, or the most that the queue can get."""
-    return own.missing if isinstance(own, QuotaInUse) else own.earlier + own.request - own.maximum
+    return (
+        shortfall.missing
+        if isinstance(shortfall, QuotaInUse)
+        else shortfall.earlier + shortfall.request - shortfall.maximum
+    )

@@ -1,4 +1,7 @@
-"""The changes of queues and jobs that get a workload admitted. Each is replayed as it is printed."""
+"""The changes of queues and jobs that get a workload admitted.
+
+Each is replayed as it is printed.
+"""
 
 import difflib
 from collections import Counter
@@ -62,7 +65,7 @@ class QueueingChange(Edit):
 
     @property
     def ask(self) -> str:
-        of_job = all(isinstance(own, api.KueueWorkload) for own in self.objects)
+        of_job = all(isinstance(item, api.KueueWorkload) for item in self.objects)
         return "" if of_job else "the queue's administrator"
 
 
@@ -119,10 +122,19 @@ def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
             message = f"let {name} accept all namespaces, with namespaceSelector {{}}"
             yield _patch("repair-namespaces", message, queue, {"namespaceSelector": {}})
         yield from _label_namespace(evidence)
-    gone = next((own.names for own in evidence.inactive if own.reason == "FlavorNotFound"), ())
+    gone = next(
+        (
+            inactivity.names
+            for inactivity in evidence.inactive
+            if inactivity.reason == "FlavorNotFound"
+        ),
+        (),
+    )
     groups = queue.spec.resource_groups
-    if gone and all(any(own.name not in gone for own in group.flavors) for group in groups):
-        found = reversed([(path, own.name) for path, own in _flavors(queue) if own.name in gone])
+    if gone and all(any(flavor.name not in gone for flavor in group.flavors) for group in groups):
+        found = reversed(
+            [(path, flavor.name) for path, flavor in _flavors(queue) if flavor.name in gone]
+        )
         patch = [o for path, n in found for o in (_test(path, n), {"op": "remove", "path": path})]
         yield _patch("repair-flavors", f"remove flavor {few_names(gone)} from {name}", queue, patch)
     if evidence.uncovered and groups and groups[0].flavors:
@@ -133,8 +145,14 @@ def _label_namespace(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     selector, name = evidence.queue.spec.namespace_selector, evidence.namespace
     if selector is None or (item := evidence.snapshot.get(Namespace, name)) is None:
         return
-    terms = (own for own in selector.match_expressions if own.operator == "In" and own.values)
-    labels = {own.key: own.values[0] for own in terms} | selector.match_labels
+    terms = (
+        requirement
+        for requirement in selector.match_expressions
+        if requirement.operator == "In" and requirement.values
+    )
+    labels = {
+        requirement.key: requirement.values[0] for requirement in terms
+    } | selector.match_labels
     if labels and "kubernetes.io/metadata.name" not in labels:
         pairs = [f"{key}={value}" for key, value in labels.items()]
         command = kubectl("label", "namespace", name, *pairs, "--overwrite")
@@ -148,8 +166,8 @@ def _cover(evidence: AdmissionEvidence, flavors: int) -> QueueingChange:
     """Return the change that adds resources to the first group, with all that the nodes have."""
     path, quotas, patch = "/spec/resourceGroups/0", [], []
     for name, needed in evidence.uncovered.items():
-        nodes = (own.status.allocatable for own in evidence.snapshot.all(Node).values())
-        quota = exact(name, max(needed, sum(amount(name, own.get(name, 0)) for own in nodes)))
+        nodes = (node.status.allocatable for node in evidence.snapshot.all(Node).values())
+        quota = exact(name, max(needed, sum(amount(name, node.get(name, 0)) for node in nodes)))
         quotas.append(f"{quota} {name}")
         patch.append(_add(f"{path}/coveredResources/-", name))
         value = {"name": name, "nominalQuota": quota}
@@ -183,18 +201,18 @@ def raised(queue: api.ClusterQueue, field: str, extra: Mapping[Slot, int]) -> Qu
     """Return the change that raises a field of some quotas; None if that is not possible."""
     patch, words = list[Operation](), []
     for path, flavor in _flavors(queue):
-        for r, own in enumerate(flavor.resources):
-            if (more := extra.get((flavor.name, own.name))) is None:
+        for r, quota in enumerate(flavor.resources):
+            if (more := extra.get((flavor.name, quota.name))) is None:
                 continue
-            limits = {"borrowingLimit": own.borrowing_limit, "lendingLimit": own.lending_limit}
-            if (old := limits.get(field, own.nominal_quota)) is None:
+            limits = {"borrowingLimit": quota.borrowing_limit, "lendingLimit": quota.lending_limit}
+            if (old := limits.get(field, quota.nominal_quota)) is None:
                 return None
-            was = amount(own.name, old)
-            if field == "lendingLimit" and was + more > amount(own.name, own.nominal_quota):
+            was = amount(quota.name, old)
+            if field == "lendingLimit" and was + more > amount(quota.name, quota.nominal_quota):
                 return None
-            place, unit = f"{path}/resources/{r}", Unit.of(own.name, was + more, [was])
-            patch += [_test(path, flavor.name), _test(place, own.name)]
-            patch.append(_add(f"{place}/{field}", exact(own.name, was + more)))
+            place, unit = f"{path}/resources/{r}", Unit.of(quota.name, was + more, [was])
+            patch += [_test(path, flavor.name), _test(place, quota.name)]
+            patch.append(_add(f"{place}/{field}", exact(quota.name, was + more)))
             after = unit.amount(was + more, needed=True)
             words.append(f"from {unit.number(was)} to {after} in flavor {flavor.name}")
     if not patch:
@@ -213,7 +231,9 @@ def _of_job(
     patch, exists = step.patch if mutable else (), evidence.workload.metadata.uid
     command = (patch_command(*owner, patch) if patch else step.command) if exists else ""
     step = replace(step, target=ObjectIdentity(*owner), patch=patch, command=command)
-    objects = tuple(replace(own, spec=replace(own.spec, **spec)) for own in evidence.siblings)
+    objects = tuple(
+        replace(workload, spec=replace(workload.spec, **spec)) for workload in evidence.siblings
+    )
     notes = (f"Recreate the {owner.kind} to apply it.",) if exists and not command else ()
     return QueueingChange(step, objects, item, notes, tuple(diffs))
 
@@ -222,8 +242,12 @@ def other_queues(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes to other LocalQueues, first to those that the label may have meant."""
     current = evidence.workload.spec.queue_name
     ranked = sorted(
-        (own.spec.cluster_queue != current, -difflib.SequenceMatcher(None, n, current).ratio(), n)
-        for n, own in evidence.local_queues.items()
+        (
+            local_queue.spec.cluster_queue != current,
+            -difflib.SequenceMatcher(None, n, current).ratio(),
+            n,
+        )
+        for n, local_queue in evidence.local_queues.items()
         if n != current
     )
     for *_, name in ranked:
@@ -256,10 +280,17 @@ def fewer_pods(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     if not (stuck and now and evidence.shortfalls) or evidence.queued.integration.keeps_size:
         return
     flavor = evidence.shortfalls[0].flavor
-    misfits = (own for each in now.pod_sets if each.name == stuck.name for own in each.misfits)
-    busy = tuple(own for own in misfits if isinstance(own, QuotaInUse) and own.flavor == flavor)
+    misfits = (
+        misfit for each in now.pod_sets if each.name == stuck.name for misfit in each.misfits
+    )
+    busy = tuple(
+        misfit for misfit in misfits if isinstance(misfit, QuotaInUse) and misfit.flavor == flavor
+    )
     counts = {
-        min(stuck.count * (own.request - missing(own)) // max(1, own.request) for own in short)
+        min(
+            stuck.count * (shortage.request - missing(shortage)) // max(1, shortage.request)
+            for shortage in short
+        )
         for short in (evidence.shortfalls, evidence.shortfalls + busy)
     }
     for count in sorted((n for n in counts if 0 < n < stuck.count), reverse=True):
@@ -276,8 +307,8 @@ def other_flavors(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes that let the pods use a flavor: tolerations, or a shorter nodeSelector."""
     item, pod_sets = evidence.queued.item, evidence.workload.spec.pod_sets
     misfits = evidence.stuck.misfits if evidence.stuck else ()
-    tainted = [own.flavor for own in misfits if isinstance(own, FlavorTaint)]
-    excluded = [own.flavor for own in misfits if isinstance(own, FlavorLabels)]
+    tainted = [misfit.flavor for misfit in misfits if isinstance(misfit, FlavorTaint)]
+    excluded = [misfit.flavor for misfit in misfits if isinstance(misfit, FlavorLabels)]
     for name in (*tainted, *(excluded if evidence.hopeless else ())):
         flavor = evidence.snapshot.all(api.ResourceFlavor)[name].spec
         edit = _tolerating if name in tainted else _not_excluding
@@ -306,9 +337,13 @@ def _not_excluding(template: PodTemplate, flavor: api.ResourceFlavorSpec) -> Pod
 
 
 def _tolerating(template: PodTemplate, flavor: api.ResourceFlavorSpec) -> PodTemplate:
-    own, taints = template.spec.tolerations, flavor.node_taints
-    new = (Toleration(t.key, "Equal", t.value, t.effect) for t in taints if not tolerated(t, own))
-    return replace(template, spec=replace(template.spec, tolerations=(*own, *new)))
+    tolerations, taints = template.spec.tolerations, flavor.node_taints
+    new = (
+        Toleration(t.key, "Equal", t.value, t.effect)
+        for t in taints
+        if not tolerated(t, tolerations)
+    )
+    return replace(template, spec=replace(template.spec, tolerations=(*tolerations, *new)))
 
 
 _MAX_TRIES: Final = 5
@@ -342,7 +377,7 @@ class AdmissionFixSearch:
         partly = [fix for fix in found if not fix.complete and not _is_repair(fix.steps[0].code)]
         whole = sorted((fix for fix in found if fix not in partly), key=lambda f: not f.complete)
         manual = list(map(Fix.of_manual_step, self.diagnosis.manual_steps(evidence)))
-        first, last = (own for own in manual if own.targeted), (o for o in manual if not o.targeted)
+        first, last = (fix for fix in manual if fix.targeted), (o for o in manual if not o.targeted)
         was_cut = self.replays > 0 and self.tries < _MAX_TRIES
         return Fixes((*first, *whole, *last, *partly), replays=self.replays, limit_hit=was_cut)
 
@@ -359,7 +394,9 @@ class AdmissionFixSearch:
         """Replay the cohorts that a change concerns."""
         self.replays += 1
         before = self.evidence
-        changed = {own.key: own for own in change.objects if isinstance(own, KueueWorkload)}
+        changed = {
+            stored.key: stored for stored in change.objects if isinstance(stored, KueueWorkload)
+        }
         workload = changed.get(before.workload.key, before.workload)
         after = replace(before, queued=replace(before.queued, workload=workload))
         queues = before.queue.name, after.local_queue.spec.cluster_queue
@@ -387,7 +424,7 @@ class AdmissionFixSearch:
         result, complete = effects
         before = self.evidence.kueue.replay.workloads
         verdicts = after.kueue.replay.workloads.items()
-        evicted = tuple(k for k, own in verdicts if own.eviction and not before[k].eviction)
+        evicted = tuple(k for k, verdict in verdicts if verdict.eviction and not before[k].eviction)
         step, lasting = change.made, tuple[str, ...]()
         if change.item and (source := deliverer(change.item, after.snapshot)):
             lasting = source.sentences(f"{change.item.kind_name} {change.item.name}")
@@ -403,20 +440,20 @@ class AdmissionFixSearch:
         """Yield changes that raise a limit, and else the quota, by what it takes to admit it."""
         evidence, name = self.evidence, self.evidence.queue.name
         is_tried = evidence.verdict.obstacle is not Obstacle.BEHIND_HEAD
-        for own in evidence.shortfalls[:1] if is_tried and not evidence.uncovered else ():
-            lender = [(queue, "lendingLimit") for queue in evidence.keepers(own)[:1]]
+        for shortage in evidence.shortfalls[:1] if is_tried and not evidence.uncovered else ():
+            lender = [(queue, "lendingLimit") for queue in evidence.keepers(shortage)[:1]]
             for queue, field in ((name, "borrowingLimit"), *lender, (name, "nominalQuota")):
                 item = evidence.snapshot.all(ClusterQueue)[queue]
-                yield from self._raise(item, field, own.flavor)
+                yield from self._raise(item, field, shortage.flavor)
 
     def _raise(self, queue: ClusterQueue, field: str, flavor: str) -> list[_Tried]:
         """Raise a field step by step, because Workloads ahead of this one take their part first."""
         extra, after = Counter[Slot](), self.evidence
         for step in range(_MAX_TRIES - self.tries, _MAX_TRIES):
             at_once = step and (after.verdict.place or 0) > _MAX_TRIES - step
-            for own in after.shortfalls_in(flavor) or after.shortfalls:
-                more = missing(own) + (_ahead(after, own.resource) if at_once else 0)
-                extra[own.flavor, own.resource] += more
+            for shortage in after.shortfalls_in(flavor) or after.shortfalls:
+                more = missing(shortage) + (_ahead(after, shortage.resource) if at_once else 0)
+                extra[shortage.flavor, shortage.resource] += more
             if (change := raised(queue, field, extra)) is None:
                 return []
             _, after = self._try(change)
@@ -428,13 +465,13 @@ class AdmissionFixSearch:
 
 def _admission(after: AdmissionEvidence) -> tuple[str, bool]:
     """Return what Kueue and the scheduler do with an admitted workload, and whether it starts."""
-    count, wanted, it = sum(own.count for own in after.assignment), after.queued.pod_count, "it"
+    count, wanted, it = sum(quota.count for quota in after.assignment), after.queued.pod_count, "it"
     verb = "reserves quota for" if after.verdict.checks else "admits"
     if after.siblings[1:]:
-        admitted = [own for own in after.siblings if not after.about(own.key).waits]
+        admitted = [workload for workload in after.siblings if not after.about(workload.key).waits]
         count, wanted, it = max(1, len(admitted)), len(after.siblings), "all its waiting pods"
         if admitted[1:]:  # the pods of the last are placed after all the others
-            last = max(admitted, key=lambda own: own.metadata.creation_timestamp or "")
+            last = max(admitted, key=lambda workload: workload.metadata.creation_timestamp or "")
             after = replace(after, queued=replace(after.queued, workload=last))
     gets = f"Kueue then {verb} {f'{count} of its {wanted} waiting pods' if count < wanted else it}"
     if (fit := after.fit) is None:
@@ -453,4 +490,6 @@ def _is_repair(code: str) -> bool:
 def _ahead(evidence: AdmissionEvidence, resource: str) -> int:
     """Return how much of a resource the Workloads ahead of this one in its line request."""
     others = (other for other in map(evidence.about, evidence.ahead) if not other.hopeless)
-    return sum(own.requests.get(resource, 0) for other in others for own in other.verdict.pod_sets)
+    return sum(
+        quota.requests.get(resource, 0) for other in others for quota in other.verdict.pod_sets
+    )

@@ -65,9 +65,14 @@ class NoWorkload(AdmissionDiagnosis):
             remedy = f"Create WorkloadPriorityClass {wanted}{other if known else ''}."
             return cls(f"WorkloadPriorityClass {wanted} does not exist", remedy)
         frameworks = evidence.kueue.replay.settings.integrations.frameworks
-        own = queued.integration
-        if own.suspends and not queued.pods and frameworks and own.framework not in frameworks:
-            remedy = f"Add {own.framework} to integrations.frameworks in Kueue's settings."
+        integration = queued.integration
+        if (
+            integration.suspends
+            and not queued.pods
+            and frameworks
+            and integration.framework not in frameworks
+        ):
+            remedy = f"Add {integration.framework} to integrations.frameworks in Kueue's settings."
             return cls(f"Kueue is not set up to manage {queued.owner.kind}s", remedy)
         return cls("its labels and Kueue's settings show no reason")
 
@@ -164,13 +169,18 @@ class QueueInactive(AdmissionDiagnosis):
         if evidence.verdict.obstacle is Obstacle.NO_CLUSTER_QUEUE:
             action = f"Have the administrator create {evidence.queue_name}."
             yield ManualStep(action, approach=Approach.JOIN)
-        for own in evidence.inactive:
-            if own.reason == "AdmissionCheckInactive":
-                action = f"Have the administrator find out why check {own.names[0]} is not active."
-                yield kubectl_step(action, "describe", "admissioncheck", own.names[0])
-            elif own.names:
-                kind = "ResourceFlavor" if own.reason == "FlavorNotFound" else "AdmissionCheck"
-                action = f"Have the administrator create {kind} {few_names(own.names)}."
+        for inactivity in evidence.inactive:
+            if inactivity.reason == "AdmissionCheckInactive":
+                action = (
+                    "Have the administrator find out why check "
+                    f"{inactivity.names[0]} is not active."
+                )
+                yield kubectl_step(action, "describe", "admissioncheck", inactivity.names[0])
+            elif inactivity.names:
+                kind = (
+                    "ResourceFlavor" if inactivity.reason == "FlavorNotFound" else "AdmissionCheck"
+                )
+                action = f"Have the administrator create {kind} {few_names(inactivity.names)}."
                 yield ManualStep(action, approach=Approach.JOIN)
 
 
@@ -222,19 +232,24 @@ class ResourceNotCovered(AdmissionDiagnosis):
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         name, amount = next(iter(evidence.uncovered.items()))
-        specs = (own.template.spec for own in evidence.workload.spec.pod_sets)
-        containers = [own for spec in specs for own in (*spec.containers, *spec.init_containers)]
+        specs = (pod_set.template.spec for pod_set in evidence.workload.spec.pod_sets)
+        containers = [
+            container for spec in specs for container in (*spec.containers, *spec.init_containers)
+        ]
         askers = [c.name for c in containers if name in c.resources.requests | c.resources.limits]
         ranges = [
-            own.name
-            for own in evidence.snapshot.all(LimitRange).values()
-            if own.namespace == evidence.namespace
-            and any(name in item.default | item.default_request for item in own.spec.limits)
+            limit_range.name
+            for limit_range in evidence.snapshot.all(LimitRange).values()
+            if limit_range.namespace == evidence.namespace
+            and any(name in item.default | item.default_request for item in limit_range.spec.limits)
         ]
         source = f", a default of LimitRange {ranges[0]}" if ranges else ""
         source = f", for container {few_names(list(dict.fromkeys(askers)))}" if askers else source
         yield f"It needs {Unit.of(name, amount, ()).amount(amount, needed=True)}{source}."
-        yield "Kueue admits a workload only if the queue has quota for every resource that it requests."
+        yield (
+            "Kueue admits a workload only if the queue has quota for "
+            "every resource that it requests."
+        )
 
 
 class LargerThanQuota(AdmissionDiagnosis):
@@ -253,13 +268,18 @@ class LargerThanQuota(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         stuck = evidence.hopeless
-        if stuck is None or any(isinstance(own, FlavorTaint) for own in stuck.misfits):
+        if stuck is None or any(isinstance(misfit, FlavorTaint) for misfit in stuck.misfits):
             return None
         if evidence.queue.spec.cohort_name and not evidence.snapshot.read(ClusterQueue):
             return None  # unknown queues may lend it more
-        for own in evidence.shortfalls:
-            if isinstance(own, AboveMaximum):
-                return cls(own.flavor, own.resource, own.earlier + own.request, own.maximum)
+        for shortfall in evidence.shortfalls:
+            if isinstance(shortfall, AboveMaximum):
+                return cls(
+                    shortfall.flavor,
+                    shortfall.resource,
+                    shortfall.earlier + shortfall.request,
+                    shortfall.maximum,
+                )
         return None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
@@ -289,7 +309,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         stuck = evidence.hopeless
-        rules_out = stuck and any(not isinstance(own, AboveMaximum) for own in stuck.misfits)
+        rules_out = stuck and any(not isinstance(misfit, AboveMaximum) for misfit in stuck.misfits)
         return cls(stuck.name) if stuck and rules_out else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
@@ -297,7 +317,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
         return f"no flavor of {evidence.queue_name} suits {pods}"
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-        if any(own.template.spec.affinity for own in evidence.workload.spec.pod_sets):
+        if any(pod_set.template.spec.affinity for pod_set in evidence.workload.spec.pod_sets):
             action = "Have its owner make the node affinity match a flavor."
             yield ManualStep(action, approach=Approach.GIVE_UP)
 

@@ -62,9 +62,13 @@ class Queued(Record):
     @property
     def is_not_resumed(self) -> bool:
         """Whether it is a Job that is still suspended although its Workload is admitted."""
-        own = self.workload
+        workload = self.workload
         # A Job that MultiKueue runs in another cluster may stay suspended in this one.
-        is_due = self.is_admitted and own and not (own.finished or own.status.admission_checks)
+        is_due = (
+            self.is_admitted
+            and workload
+            and not (workload.finished or workload.status.admission_checks)
+        )
         return bool(is_due) and is_suspended(self.item)
 
     @property
@@ -81,7 +85,9 @@ class QueuedIndex:
 
     @cached_property
     def by_key(self) -> dict[str, Queued]:
-        return {key: self._link(own) for key, own in self.snapshot.all(KueueWorkload).items()}
+        return {
+            key: self._link(workload) for key, workload in self.snapshot.all(KueueWorkload).items()
+        }
 
     @cached_property
     def by_owner(self) -> dict[Owner, list[Queued]]:
@@ -143,7 +149,7 @@ class QueuedIndex:
         itself = Owner("Workload", namespace, workload.name)
         group = self._pods.get(itself, [])
         reference = workload.metadata.controller or next(
-            (own for own in references if own.kind != "Pod"), next(iter(references), None)
+            (other for other in references if other.kind != "Pod"), next(iter(references), None)
         )
         if reference is None:
             return Queued(itself, workload, workload, tuple(group))
@@ -190,7 +196,11 @@ def planned_workload(
     by_label = snapshot.get(api.WorkloadPriorityClass, metadata.labels.get(PRIORITY_LABEL, ""))
     name = pod_sets[0].template.spec.priority_class_name
     classes = snapshot.all(PriorityClass).values()
-    by_pod = (own for own in classes if (own.name == name if name else own.global_default))
+    by_pod = (
+        priority_class
+        for priority_class in classes
+        if (priority_class.name == name if name else priority_class.global_default)
+    )
     priority = by_label or next(by_pod, None)
     queue = metadata.labels.get(QUEUE_LABEL, "default")
     return KueueWorkload(

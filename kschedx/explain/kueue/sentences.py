@@ -52,9 +52,9 @@ def quote(message: str) -> str:
     return quoted(text, _MAX_QUOTE)
 
 
-def inactivity(own: results.Inactivity) -> str:
+def inactivity(inactive: results.Inactivity) -> str:
     """Return why a ClusterQueue is inactive, as words that follow its name."""
-    return _INACTIVE[own.reason].format(few_names(own.names))
+    return _INACTIVE[inactive.reason].format(few_names(inactive.names))
 
 
 def gap(part: results.UncheckedPart, evidence: AdmissionEvidence | None = None) -> str:
@@ -63,7 +63,10 @@ def gap(part: results.UncheckedPart, evidence: AdmissionEvidence | None = None) 
     if part.gap is KueueGap.BLOCK_ADMISSION:
         subject = evidence.name(subject) if evidence and subject else "each admitted workload"
     elif subject == "LocalQueue" and evidence:
-        return f"LocalQueue {evidence.workload.spec.queue_name} is unknown, as the cluster's were not read"
+        return (
+            f"LocalQueue {evidence.workload.spec.queue_name} is unknown, "
+            "as the cluster's were not read"
+        )
     return _GAPS[part.gap].format(subject)
 
 
@@ -95,56 +98,78 @@ def caveats(evidence: AdmissionEvidence, told: str) -> Iterator[str]:
 
 def open_checks(evidence: AdmissionEvidence) -> Iterator[str]:
     """Yield a sentence for the first admission checks that have not passed, with their message."""
-    states = [own for own in evidence.workload.status.admission_checks if own.state != "Ready"]
-    for own in states[:2]:
-        said = f": {quote(own.message)}" if own.message else ""
-        yield f"Check {own.name} has been {own.state}{evidence.since(own.last_transition_time, ' for {}')}{said}."
-        if own.requeue_after_seconds:
-            yield f"It asks for the next try {format_duration(own.requeue_after_seconds)} after that."
+    states = [
+        check for check in evidence.workload.status.admission_checks if check.state != "Ready"
+    ]
+    for state in states[:2]:
+        said = f": {quote(state.message)}" if state.message else ""
+        yield (
+            f"Check {state.name} has been "
+            f"{state.state}{evidence.since(state.last_transition_time, ' for {}')}{said}."
+        )
+        if state.requeue_after_seconds:
+            yield (
+                f"It asks for the next try {format_duration(state.requeue_after_seconds)} "
+                "after that."
+            )
 
 
 def in_flavors(evidence: AdmissionEvidence) -> str:
     """Return words such as " in flavor a100, which adds the nodeSelector pool=a100"."""
     flavors = evidence.flavors
-    labels = [f"{key}={value}" for own in flavors for key, value in own.spec.node_labels.items()]
+    labels = [
+        f"{key}={value}" for flavor in flavors for key, value in flavor.spec.node_labels.items()
+    ]
     noun, add = agree(len(flavors), "flavor", "flavors"), agree(len(flavors), "adds", "add")
     adds = f", which {add} the nodeSelector {few_names(labels)}" if labels else ""
-    return f" in {noun} {few_names([own.name for own in flavors])}{adds}" if flavors else ""
+    return f" in {noun} {few_names([flavor.name for flavor in flavors])}{adds}" if flavors else ""
 
 
 def lacks(evidence: AdmissionEvidence) -> str:
     """Return a clause such as "it needs 8 GPUs of flavor a100, and 2 are free"."""
-    own = evidence.shortfalls[0]
-    unit = evidence.unit(own)
-    needs = f"it needs {unit.amount(own.earlier + own.request, needed=True)} of flavor {own.flavor}"
-    if isinstance(own, AboveMaximum):
-        return f"{needs}, and the most is {unit.number(own.maximum)}"
-    free = unit.number(own.free)
+    shortfall = evidence.shortfalls[0]
+    unit = evidence.unit(shortfall)
+    needs = (
+        f"it needs {unit.amount(shortfall.earlier + shortfall.request, needed=True)} "
+        f"of flavor {shortfall.flavor}"
+    )
+    if isinstance(shortfall, AboveMaximum):
+        return f"{needs}, and the most is {unit.number(shortfall.maximum)}"
+    free = unit.number(shortfall.free)
     only = f"only {free} {'is' if free == '1' else 'are'} free"
-    return f"{needs}, and {only if own.free else 'all of that quota is in use'}"
+    return f"{needs}, and {only if shortfall.free else 'all of that quota is in use'}"
 
 
 def limits(evidence: AdmissionEvidence) -> Iterator[str]:
     """Yield sentences on the quota of the queue, and on what keeps it from borrowing more."""
-    own, cohort = evidence.shortfalls[0], evidence.queue.spec.cohort_name
-    account, unit = evidence.account(own), evidence.unit(own)
+    shortfall, cohort = evidence.shortfalls[0], evidence.queue.spec.cohort_name
+    account, unit = evidence.account(shortfall), evidence.unit(shortfall)
     quota = f"{evidence.queue_name} has a quota of {unit.amount(account.nominal)}"
-    if isinstance(own, AboveMaximum):
-        yield f"{quota} in flavor {own.flavor}{'' if cohort else ', and no cohort to borrow from'}."
+    if isinstance(shortfall, AboveMaximum):
+        yield (
+            f"{quota} in flavor "
+            f"{shortfall.flavor}{'' if cohort else ', and no cohort to borrow from'}."
+        )
     else:
-        lenders = sum(bool(each.lent) for each in evidence.accounts(own).values())
+        lenders = sum(bool(each.lent) for each in evidence.accounts(shortfall).values())
         part = unit.number(account.lent) if lenders == 1 else "from the rest"  # Kueue pools it
         lent = f", and has lent {part}" if account.lent else ""
         yield f"{quota}{',' if lent else ' and'} uses {unit.number(account.used)}{lent}."
     if not cohort:
         return
-    limit, used = account.borrowing_limit, account.used if isinstance(own, QuotaInUse) else 0
-    if limit is not None and used + own.earlier + own.request > account.nominal + limit:
-        yield f"Its borrowingLimit lets it borrow {unit.number(limit) if limit else 'nothing'} from cohort {cohort}."
-    elif keepers := evidence.keepers(own):
+    limit, used = account.borrowing_limit, account.used if isinstance(shortfall, QuotaInUse) else 0
+    if limit is not None and used + shortfall.earlier + shortfall.request > account.nominal + limit:
+        yield (
+            f"Its borrowingLimit lets it borrow {unit.number(limit) if limit else 'nothing'} "
+            f"from cohort {cohort}."
+        )
+    elif keepers := evidence.keepers(shortfall):
         yield f"The lendingLimit of ClusterQueue {few_names(keepers)} keeps more from it."
-    elif isinstance(own, AboveMaximum):
-        yield f"Cohort {cohort} can lend it {unit.number(own.maximum - account.nominal)} at most."
+    elif isinstance(shortfall, AboveMaximum):
+        yield (
+            f"Cohort {cohort} can lend it {unit.number(shortfall.maximum - account.nominal)} "
+            "at most."
+        )
     elif not account.lent:
         yield f"Cohort {cohort} has no more to lend."
 
@@ -169,17 +194,17 @@ def _ordinal(number: int) -> str:
 def flavor_rows(evidence: AdmissionEvidence) -> list[tuple[str, str]]:
     """Return why each flavor does not fit, unless a lack of quota in one is all there is to say."""
     rows: dict[str, str] = {}
-    for own in evidence.stuck.misfits if evidence.stuck else ():
-        if isinstance(own, results.FlavorTaint):
-            rows[own.flavor] = f"has the taint {own.taint}, which the pods do not tolerate"
-        elif isinstance(own, results.FlavorLabels):
-            labels = evidence.snapshot.all(ResourceFlavor)[own.flavor].spec.node_labels
+    for misfit in evidence.stuck.misfits if evidence.stuck else ():
+        if isinstance(misfit, results.FlavorTaint):
+            rows[misfit.flavor] = f"has the taint {misfit.taint}, which the pods do not tolerate"
+        elif isinstance(misfit, results.FlavorLabels):
+            labels = evidence.snapshot.all(ResourceFlavor)[misfit.flavor].spec.node_labels
             named = few_names([f"{key}={value}" for key, value in labels.items()])
-            rows[own.flavor] = f"has {named}, which the pods' selector or affinity excludes"
-        elif isinstance(own, AboveMaximum):
-            rows[own.flavor] = f"can give at most {evidence.unit(own).amount(own.maximum)}"
-        elif isinstance(own, QuotaInUse):
-            rows.setdefault(own.flavor, f"has {evidence.unit(own).amount(own.free)} free")
+            rows[misfit.flavor] = f"has {named}, which the pods' selector or affinity excludes"
+        elif isinstance(misfit, AboveMaximum):
+            rows[misfit.flavor] = f"can give at most {evidence.unit(misfit).amount(misfit.maximum)}"
+        elif isinstance(misfit, QuotaInUse):
+            rows.setdefault(misfit.flavor, f"has {evidence.unit(misfit).amount(misfit.free)} free")
     if len(rows) == 1 and evidence.shortfalls:
         return []
     return _cut([(f"flavor {name}", text) for name, text in rows.items()], "flavor")
@@ -187,21 +212,21 @@ def flavor_rows(evidence: AdmissionEvidence) -> list[tuple[str, str]]:
 
 def holder_rows(evidence: AdmissionEvidence) -> list[tuple[str, str]]:
     """Return who holds the quota that is short: the queue's workloads, and queues that borrow."""
-    own = next(iter(evidence.shortfalls), None)
-    if not isinstance(own, QuotaInUse):
+    shortfall = next(iter(evidence.shortfalls), None)
+    if not isinstance(shortfall, QuotaInUse):
         return []
-    unit, amounts = evidence.unit(own), dict[str, int]()
-    for key, amount in evidence.account(own).holders.items():
+    unit, amounts = evidence.unit(shortfall), dict[str, int]()
+    for key, amount in evidence.account(shortfall).holders.items():
         other = evidence.kueue.replay.workloads[key]
         priority = other.workload.spec.priority
         notes = [f"priority {priority}"] if priority != evidence.workload.spec.priority else []
         name = ", ".join([evidence.name(key), *notes, *["about to be admitted"][other.had_quota :]])
         amounts[name] = amounts.get(name, 0) + amount
-    for name, account in evidence.borrowers(own).items():
+    for name, account in evidence.borrowers(shortfall).items():
         users = evidence.names(account.holders)
         amounts[f"borrowed by ClusterQueue {name}, for {users}"] = account.borrowed
     ranked = sorted(amounts.items(), key=lambda row: (-row[1], row[0]))
-    of = f" of {own.flavor}" if flavor_rows(evidence) else ""
+    of = f" of {shortfall.flavor}" if flavor_rows(evidence) else ""
     return _cut([(unit.amount(amount) + of, name) for name, amount in ranked], "holder")
 
 

@@ -41,7 +41,7 @@ SAYS_TEMPORARY: Final = lazy_compile(r"start|boot|init|ready")
 _ATTACHER: Final = "external-attacher-leader-"
 """The start of the name of an attacher's Lease. Without it, the Lease is the provisioner's."""
 _Rank = tuple[Certainty, int, int]
-"""The link of a program to a need: its certainty, how well its role fits, and how well its words do."""
+"""The link of a program to a need: its certainty, and how well its role and its words fit."""
 
 
 class ActorState(enum.StrEnum):
@@ -119,18 +119,18 @@ def find_actor(need: Need, asker: Pod, cluster: ClusterView) -> Actor:
         return replace(unknown, state=ActorState.ABSENT) if absent else unknown
     # Network plugins are chained, so a broken one counts even if the error names another.
     is_chained, order = need.kind is NeedKind.NETWORK, list(reversed(Certainty))
-    ranks = [own[2:] if is_chained else (order.index(own[0]), *own[1:]) for own, _ in ranked]
+    ranks = [link[2:] if is_chained else (order.index(link[0]), *link[1:]) for link, _ in ranked]
     best, found = max(ranks), []
     for rank, ((certainty, *_), program) in zip(ranks, ranked, strict=True):
         if rank == best or is_chained:
             actor = replace(unknown, certainty=certainty, program=program)
             actor = _with_state(actor, asker, cluster)
             found += [actor] if rank == best or actor.is_broken else []
-    worst = min(found, key=lambda own: list(ActorState).index(own.state))
+    worst = min(found, key=lambda candidate: list(ActorState).index(candidate.state))
     if worst.state is ActorState.READY and worst.certainty is not Certainty.SEEN:
         worst = replace(worst, state=ActorState.UNKNOWN, pod=None)  # similar words give no role
     is_remover = bool(known.remover) and asker.name.startswith(known.remover)
-    return replace(worst, is_asker=is_remover or any(own.is_asker for own in found))
+    return replace(worst, is_asker=is_remover or any(candidate.is_asker for candidate in found))
 
 
 def _with_state(actor: Actor, asker: Pod, cluster: ClusterView) -> Actor:
@@ -156,7 +156,9 @@ def _with_state(actor: Actor, asker: Pod, cluster: ClusterView) -> Actor:
         return replace(actor, state=ActorState.READY, pod=pod, node=node)
     if actor.is_asker or not cluster.snapshot.read(Pod, program.namespace):
         return actor
-    actor = replace(actor, pod=next(iter(pods), None), node="".join(need.nodes[:1]) * bool(nodes))
+    actor = replace(
+        actor, pod=next(iter(pods), None), node="".join(need.nodes[:1]) if nodes else ""
+    )
     if isinstance(program.workload, DaemonSet):
         views = filter(None, map(cluster.nodes.get, need.nodes))
         for view in filter(DaemonNodes(program.workload).include, views):
@@ -165,7 +167,7 @@ def _with_state(actor: Actor, asker: Pod, cluster: ClusterView) -> Actor:
 
 
 def _has_failed(pod: Pod) -> bool:
-    return pod.pending or any(own.state.waiting for own in pod.status.container_statuses)
+    return pod.pending or any(status.state.waiting for status in pod.status.container_statuses)
 
 
 def _node_of(pod: Pod, need: Need, cluster: ClusterView) -> str:
@@ -179,8 +181,8 @@ def _node_of(pod: Pod, need: Need, cluster: ClusterView) -> str:
 
 def _is_victim(pod: Pod, need: Need) -> bool:
     """Return whether a pod waits for the network too, so that it cannot be what provides it."""
-    waits = (own.state.waiting for own in pod.status.container_statuses)
-    creating = any(own and own.reason == "ContainerCreating" for own in waits)
+    waits = (status.state.waiting for status in pod.status.container_statuses)
+    creating = any(wait and wait.reason == "ContainerCreating" for wait in waits)
     return need.kind is NeedKind.NETWORK and creating and not pod.spec.host_network
 
 
@@ -202,16 +204,20 @@ def _by_name(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tuple[_Ra
     """Rank programs by the traces of their work, by a known name, and by the words of the need."""
     need, known = actor.need, actor.known
     programs = lasting_programs(snapshot)
-    programs = [own for own in programs if not (known.others and re.search(known.others, own.name))]
+    programs = [
+        candidate
+        for candidate in programs
+        if not (known.others and re.search(known.others, candidate.name))
+    ]
     if need.kind is NeedKind.PODS:  # a database is not its own operator
-        programs = [own for own in programs if not own.is_made_by(need.name)]
+        programs = [candidate for candidate in programs if not candidate.is_made_by(need.name)]
     traces = _traces(actor, snapshot)
     per_node = need.duty.per_node and known.per_node
     scores = {} if known.lease else word_scores(need.name, programs, asker)
     roles = need.duty.words.split()
     for index, program in enumerate(programs):
         in_place, score = program.per_node == per_node, scores.get(index, 0)
-        is_known = known.pods and any(re.search(known.pods, own) for own in program.names)
+        is_known = known.pods and any(re.search(known.pods, name) for name in program.names)
         if any(map(program.is_known_as, traces)) and (in_place or not score):
             certainty = Certainty.SEEN
         elif program.is_bystander or (need.kind is NeedKind.ATTACHMENT and program.per_node):
@@ -224,7 +230,8 @@ def _by_name(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tuple[_Ra
             continue
         has_role = any(has_word(program.name, word) for word in roles)
         if in_place or has_role or not per_node or certainty is Certainty.SEEN:
-            yield (certainty, 2 * in_place + has_role, score), program
+            fit = (2 if in_place else 0) + int(has_role)
+            yield (certainty, fit, score), program
 
 
 def _is_equipped(program: Program, need: Need) -> bool:
@@ -232,7 +239,7 @@ def _is_equipped(program: Program, need: Need) -> bool:
     spec = program.example.spec
     if need.kind is NeedKind.NETWORK:
         return spec.host_network and program.weight_of("cni") > 0
-    is_tolerated = any(own.key == need.name for own in spec.tolerations)
+    is_tolerated = any(toleration.key == need.name for toleration in spec.tolerations)
     return need.kind is NeedKind.TAINT and is_tolerated and bool(SAYS_TEMPORARY.search(need.name))
 
 
@@ -242,7 +249,7 @@ def _node_writers(nodes: Mapping[str, Node]) -> set[tuple[str, str]]:
 
 
 def _traces(actor: Actor, snapshot: Snapshot) -> set[str]:
-    """Return the names under which the actor has worked: in a Lease, in events, or on other nodes."""
+    """Return the names that the actor has used: in a Lease, in events, or on other nodes."""
     need = actor.need
     found = {actor.lease.spec.holder_identity} if actor.lease is not None else set()
     if need.duty.per_node:
@@ -265,10 +272,17 @@ def _traces(actor: Actor, snapshot: Snapshot) -> set[str]:
 def _by_service(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tuple[_Rank, Program]]:
     """Find the programs behind a Service. The need's name is "NAMESPACE/NAME"."""
     namespace, _, name = actor.need.name.partition("/")
-    services = [own for own in snapshot.all(Service).values() if own.name == name]
-    for program in (own for own in programs_of(snapshot) if namespace in ("", own.namespace)):
-        selectors = [own.spec.selector for own in services if own.namespace == program.namespace]
-        if any(own and own.items() <= program.example.labels.items() for own in selectors):
+    services = [service for service in snapshot.all(Service).values() if service.name == name]
+    for program in (
+        candidate for candidate in programs_of(snapshot) if namespace in ("", candidate.namespace)
+    ):
+        selectors = [
+            service.spec.selector for service in services if service.namespace == program.namespace
+        ]
+        if any(
+            selector and selector.items() <= program.example.labels.items()
+            for selector in selectors
+        ):
             yield (Certainty.SEEN, 0, 0), program
         elif not selectors and program.name == name:
             yield (Certainty.PROBABLE, 0, 0), program
@@ -279,9 +293,9 @@ def _by_container(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tupl
     container = actor.need.name
     words = set(words_in(container)) - COMMON_WORDS - set(words_in(asker.name))
     for program, related in neighbours_of(asker, snapshot):
-        statuses = (own for pod in program.pods for own in pod.status.init_container_statuses)
-        same = [own for own in statuses if own.name == container and not own.ready]
-        if program.is_bystander or (same and not any(own.restart_count for own in same)):
+        statuses = (status for pod in program.pods for status in pod.status.init_container_statuses)
+        same = [status for status in statuses if status.name == container and not status.ready]
+        if program.is_bystander or (same and not any(status.restart_count for status in same)):
             continue  # nothing waits for it, or it waits for the same thing
         named = bool(same) or any(has_word(program.name, word) for word in words)
         is_exact = set(words_in(program.name)) <= set(words_in(f"{container} {asker.name}"))

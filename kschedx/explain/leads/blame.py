@@ -38,7 +38,7 @@ for one from which the investigation has come.
 """
 _VERSION: Final = lazy_compile(r":v?((\d+)\.(\d{1,9}))")
 _MAX_SKEW: Final = 1
-"""The control plane's parts may be one minor version apart: kubernetes.io/releases/version-skew-policy."""
+"""Upstream's version skew policy lets the control plane's parts be one minor version apart."""
 _DEADLOCKS: Final = {
     NeedKind.VOLUME: "Give {} a volume that another provisioner makes, or an emptyDir.",
     NeedKind.WEBHOOK: "Let the webhook skip the namespace of {}, with a namespaceSelector.",
@@ -78,7 +78,7 @@ def lead_about(actor: Actor, evidence: Evidence, follow: Follow) -> Lead | None:
 
 
 def lead_about_idle(actor: Actor, evidence: Evidence) -> Lead:
-    """Return the lead for an actor that should have acted, although nothing shows it to be broken."""
+    """Return the lead for an actor that should have acted, although it does not look broken."""
     pod, lease = actor.pod, actor.lease
     sentences: list[Sentence] = []
     if pod is not None:
@@ -309,7 +309,7 @@ def check_step(actor: Actor) -> ManualStep:
 
 
 def _version_skew(known: KnownActor, pod: Pod, evidence: Evidence) -> Iterator[str]:
-    """Yield a sentence if the actor's version is far from the cluster's, or from the replayed one."""
+    """Yield a sentence if the actor's version is far from the cluster's or the replayed one."""
     expected = evidence.snapshot.version if known.follows_kubernetes else known.replayed
     ours = _VERSION.search(f":{expected}")
     theirs = _VERSION.search(pod.spec.containers[0].image) if pod.spec.containers else None

@@ -105,10 +105,10 @@ def _existing(kind: str, evidence: Evidence) -> dict[str, str]:
         if workload is not None and any(pod.ready for pod in program.pods):
             facts, title = template_facts(workload, snapshot), program.title(program.namespace)
             found |= {
-                own[len(kind) + 1 :]: title for own in facts.uses if own.startswith(f"{kind}/")
+                used[len(kind) + 1 :]: title for used in facts.uses if used.startswith(f"{kind}/")
             }
-            former = (own for own in facts.changes if kind_referred_to(own.path) == kind)
-            found |= {own.before: "the previous revision" for own in former if own.before}
+            former = (change for change in facts.changes if kind_referred_to(change.path) == kind)
+            found |= {change.before: "the previous revision" for change in former if change.before}
     return found
 
 
@@ -130,12 +130,17 @@ def compared(evidence: Evidence, diagnosis: Diagnosis) -> Iterator[Lead]:
 
 
 def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
-    """Return a lead if other workloads fail on the pod's node in the same way, and run elsewhere."""
-    pod, snapshot, own = evidence.pod, evidence.snapshot, progress.symptom
+    """Return a lead if other workloads fail alike on the pod's node, and run elsewhere."""
+    pod, snapshot, symptom = evidence.pod, evidence.snapshot, progress.symptom
     node = evidence.cluster.nodes.get(pod.spec.node_name)
-    if own is None or node is None or own.reason == "CrashLoopBackOff" or own.meaning not in _VAGUE:
+    if (
+        symptom is None
+        or node is None
+        or symptom.reason == "CrashLoopBackOff"
+        or symptom.meaning not in _VAGUE
+    ):
         return None
-    if own.reason in IMAGE_ERRORS and own.meaning in (None, Meaning.DENIED):
+    if symptom.reason in IMAGE_ERRORS and symptom.meaning in (None, Meaning.DENIED):
         return None
     alike, created = [], pod.metadata.creation_timestamp or ""
     for other in (view.pod for view in node.pods):
@@ -144,7 +149,7 @@ def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
             return None
         calendar = evidence.cluster.calendar
         theirs = other.pending and StartProgress.of(other, snapshot, calendar).symptom
-        if theirs and (theirs.reason, theirs.meaning) == (own.reason, own.meaning):
+        if theirs and (theirs.reason, theirs.meaning) == (symptom.reason, symptom.meaning):
             alike.append(other)
     owners = {other.metadata.controller or other.key for other in alike}
     elsewhere = {
@@ -177,13 +182,13 @@ def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
 def _relevant(changes: Iterable[FieldChange], evidence: Evidence, text: str) -> list[FieldChange]:
     """Return the changes that can matter at the pod's stage. Those that `text` names come first."""
     placed = evidence.pod.spec.node_name or evidence.subject is not None
-    kept = [own for own in changes if placed or _PLACEMENT.search(own.path)]
+    kept = [change for change in changes if placed or _PLACEMENT.search(change.path)]
     return sorted(
         kept,
-        key=lambda own: (
-            not _is_named(own, text),
-            not own.path.endswith(".image"),
-            HIDDEN in (own.before, own.after),
+        key=lambda change: (
+            not _is_named(change, text),
+            not change.path.endswith(".image"),
+            HIDDEN in (change.before, change.after),
         ),
     )
 
@@ -197,7 +202,7 @@ def _is_named(change: FieldChange, text: str) -> bool:
 
 def _tell(changes: Sequence[FieldChange]) -> str:
     more = f", and {format_count(len(changes) - 2, 'more field')}" if changes[2:] else ""
-    return " and ".join(own.message for own in changes[:2]) + more
+    return " and ".join(change.message for change in changes[:2]) + more
 
 
 def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
@@ -206,16 +211,25 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
     owners = iter(owners_of(pod, snapshot))
     job, top = next(owners, None), next(owners, None)
     if isinstance(job, Job) and isinstance(top, CronJob):
-        specs = (PodTemplate(spec=own.template.spec) for own in (job, top.spec.job_template.spec))
+        specs = (
+            PodTemplate(spec=job_spec.template.spec)
+            for job_spec in (job, top.spec.job_template.spec)
+        )
         # Only a Job's template gets the API server's defaults for its other fields.
-        changes = [own for own in template_changes(*specs) if _OF_A_JOB.search(own.path)]
+        changes = [change for change in template_changes(*specs) if _OF_A_JOB.search(change.path)]
         name = f"CronJob {top.name}"
         command = kubectl("delete", "job", job.name, "-n", pod.namespace)
         action = f"Delete Job {job.name}. The next run has the current template."
     elif owner is not None and not owner.replaces_waiting_pods and pod.spec.node_name:
-        old = (own for own in revisions_of(owner, snapshot)[1:] if is_of_revision(pod, own))
+        old = (
+            revision
+            for revision in revisions_of(owner, snapshot)[1:]
+            if is_of_revision(pod, revision)
+        )
         is_held = (ordinal(pod) or 0) < owner.partition
-        changes = [c for own in old for c in changes_since(own, owner, snapshot) if not is_held]
+        changes = [
+            c for revision in old for c in changes_since(revision, owner, snapshot) if not is_held
+        ]
         name, command = object_name(owner, pod.namespace), delete_command([pod.key])
         action = f"Delete the pod, so that {name} recreates it from the current template."
     else:
@@ -277,7 +291,7 @@ def _last_change(owner: Object | None, evidence: Evidence, facts: str) -> Lead |
 
 
 def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead]:
-    """Yield a lead if an operator has replaced this pod, and now keeps Ready ones with an old spec."""
+    """Yield a lead if an operator has replaced this pod, and keeps Ready ones with an old spec."""
     pod, snapshot = evidence.pod, evidence.snapshot
     top = operator_of_pod(pod, snapshot)
     top = top and whole_resource(top, pod)
@@ -291,23 +305,23 @@ def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead
     elif owner is not None:
         return
 
-    def version(own: Pod) -> object:
-        return own.labels.get(REVISION_LABEL) or [
-            (c.image, c.resources) for c in own.spec.containers
+    def version(replica: Pod) -> object:
+        return replica.labels.get(REVISION_LABEL) or [
+            (c.image, c.resources) for c in replica.spec.containers
         ]
 
     wanted = {owner_of(pod.metadata): version(pod)}
     if owner is not None and row.deletes_pods:  # it takes all its StatefulSets in one rollout
-        for own in snapshot.all(StatefulSet).values():
-            if own.namespace == pod.namespace and operator_of(own) == top:
-                wanted[Owner.of(own)] = own.status.update_revision
+        for stateful_set in snapshot.all(StatefulSet).values():
+            if stateful_set.namespace == pod.namespace and operator_of(stateful_set) == top:
+                wanted[Owner.of(stateful_set)] = stateful_set.status.update_revision
     created, by_owner = pod.metadata.creation_timestamp or "", pods_by_owner(snapshot)
     old = sum(
-        own.ready and version(own) != new
+        replica.ready and version(replica) != new
         for controller, new in wanted.items()
         if controller and new
-        for own in by_owner.get(controller, ())
-        if owner or (own.metadata.creation_timestamp or "") < created
+        for replica in by_owner.get(controller, ())
+        if owner or (replica.metadata.creation_timestamp or "") < created
     )
     if old:
         pods, subject = format_count(old, "old pod"), f"{top.kind} {pod.namespace}/{top.name}"

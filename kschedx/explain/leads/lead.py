@@ -41,7 +41,7 @@ class Lead(Record):
     """Its part of the story. Without any, only --details shows the lead."""
     in_headline: Hidden[bool] = False
     wanted: Hidden[str] = ""
-    """The clause that can stand for the diagnosis in the headline, such as "it needs a new node"."""
+    """The clause that stands for the diagnosis in the headline, such as "it needs a new node"."""
     outlook: Hidden[str] = ""
     """A sentence on waiting, which replaces the diagnosis's."""
     steps: Hidden[tuple[ManualStep, ...]] = ()

@@ -36,7 +36,7 @@ _KUBERNETES: Final = lazy_compile(r"(^|\.)(kubernetes|k8s)\.io/")
 
 
 def general_needs(evidence: Evidence) -> Iterator[Need]:
-    """Yield the needs that follow from the replay: a decision, a preemption, a node, or an agent."""
+    """Yield the needs that follow from the replay: a decision, preemption, node or agent."""
     pod, situation = evidence.pod, evidence.situation
     if pod.spec.node_name or not pod.pending or pod.terminating or evidence.subject is not None:
         return
@@ -62,7 +62,7 @@ def finalizer_needs(item: Object, evidence: Evidence) -> Iterator[Need]:
 def _since_victims(evidence: Evidence) -> int | None:
     """Return for how long the preemption has been possible, which a new victim may have made it."""
     victims = evidence.preemption.victims if evidence.preemption else ()
-    pods = [evidence.snapshot.all(Pod)[own.pod.key] for own in victims]
+    pods = [evidence.snapshot.all(Pod)[victim.pod.key] for victim in victims]
     return None if any(pod.terminating for pod in pods) else evidence.lasted(pods)
 
 

@@ -53,9 +53,15 @@ class AlsoBlocked(Record):
     supposes: tuple[str, ...]
     """The assumptions made, such as "claim default/data is bound"."""
     unknown_claims: tuple[str, ...]
-    """The pod's unbound PersistentVolumeClaims. It is unknown which nodes will reach their volumes."""
+    """The pod's unbound PersistentVolumeClaims.
+
+    It is unknown which nodes will reach their volumes.
+    """
     device_claims: tuple[str, ...]
-    """The ResourceClaims that this check leaves out. It is unknown which nodes have their devices."""
+    """The ResourceClaims that this check leaves out.
+
+    It is unknown which nodes have their devices.
+    """
     rejection: tuple[ReportedCause, ...]
     """Further problems that the scheduler would report after the first one is fixed.
 
@@ -133,7 +139,11 @@ def also_blocked(
     """
     rules, resolved = hypothetical.rules, hypothetical.resolved
     assumed = dict(state for ignored in resolved for state in _assumed_states(ignored))
-    is_device = {claim: _is_about_device_claim(own) for own in resolved for claim in own.claims}
+    is_device = {
+        claim: _is_about_device_claim(rejection)
+        for rejection in resolved
+        for claim in rejection.claims
+    }
     supposes = tuple(f"{name} {state}" for name, state in assumed.items())
     condition = join_names(supposes)
     if len(supposes) == len(is_device) == 1:

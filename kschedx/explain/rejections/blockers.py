@@ -198,8 +198,8 @@ def blockers(
     by_group = [_causes(group.example) for group in traces.alike]
     merged = _merged_subjects(by_group)
     only_evictable = {Outcome.UNSCHEDULABLE}
-    for group, own in zip(traces.alike, by_group, strict=True):
-        causes = [(_key(cause, merged), plugin, cause) for plugin, cause in own]
+    for group, group_causes in zip(traces.alike, by_group, strict=True):
+        causes = [(_key(cause, merged), plugin, cause) for plugin, cause in group_causes]
         # A rule that could not be checked does not make a certain cause less important.
         certain = [item for item in causes if item[2].outcome is not NOT_CHECKED]
         keys = tuple({key: None for key, _, _ in certain or causes})
@@ -214,7 +214,9 @@ def blockers(
         for keys, parts in combined.items()
     ]
     combinations.sort(key=lambda c: (-len(c.nodes), len(c.subjects), c.subjects))
-    grouped = [_blocker(subject, own, traces) for (_, subject), own in rejections.items()]
+    grouped = [
+        _blocker(subject, of_subject, traces) for (_, subject), of_subject in rejections.items()
+    ]
     grouped.sort(key=lambda blocker: _importance(blocker, len(traces)))
     return tuple(grouped), tuple(combinations)
 
@@ -287,7 +289,9 @@ def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> 
         if rejection.cause.short_by() is None:
             key = _distance(rejection.cause), rejection.cause.detail()
             details.setdefault(key, []).append(rejection)
-    detailed = [(far, Detail(text, nodes_of(own))) for (far, text), own in details.items()]
+    detailed = [
+        (far, Detail(text, nodes_of(of_detail))) for (far, text), of_detail in details.items()
+    ]
     detailed.sort(key=lambda item: (item[0], -len(item[1].nodes), item[1].text))
     return Blocker(
         subject=subject,

@@ -147,7 +147,7 @@ class Funnel(Record, dict=True):
 
     groups: tuple[NodeGroup, ...] = ()
     unavailable: frozenset[str] = frozenset()
-    """The cordoned or unhealthy nodes that are no cause: they are full too, or too few to matter."""
+    """The cordoned or unhealthy nodes that are no cause: they are full too, or too few."""
     foreign: frozenset[str] = frozenset()
     """The nodes of the pools that the pod is not meant for, and may not use."""
 
@@ -171,7 +171,7 @@ class Funnel(Record, dict=True):
 
     @cached_property
     def left_nodes(self) -> tuple[str, ...]:
-        """Names of the nodes that no permanent cause, such as a label or taint, rules out for the pod."""
+        """Names of the nodes that no permanent cause, such as a label or taint, rules out."""
         return tuple(chain.from_iterable(group.nodes for group in self.left))
 
     def causes(self, kind: type[C], groups: Iterable[NodeGroup] | None = None) -> dict[str, C]:
@@ -185,7 +185,7 @@ class Funnel(Record, dict=True):
         }
 
     def only_left(self, kind: type[C]) -> dict[str, C]:
-        """Return each node's main cause, if all nodes that the pod may use reject it in the same way.
+        """Return each node's main cause, if all nodes that the pod may use reject it alike.
 
         The causes must all have the type `kind`, such as UntoleratedTaint. Otherwise return {}. The
         nodes are those in `left`.
@@ -220,7 +220,7 @@ def funnel_of(
         parts.setdefault((stage, main.code, main.subject()), []).append((nodes, causes))
         if stage > Stage.STATE and Stage.STATE in map(stage_of, nodes.example.causes):
             unavailable.update(causes)
-    groups = {key: attempt.grouped.merge(own) for key, own in parts.items()}
+    groups = {key: attempt.grouped.merge(part) for key, part in parts.items()}
     if attempt.narrowed_to is not None:
         cause = placement.NodesNotSatisfying(attempt.narrowed_by)
         if others := {name: cause for name in cluster.nodes if name not in attempt.traces}:
@@ -266,14 +266,15 @@ def _main_causes(
     """Return each group of rejecting nodes, the category of its main cause, and that cause.
 
     A cordon on a control-plane node counts as permanent, unless no other node has the pod's volume
-    or hardware. If the pod is too large for every node that it may use, its size is the main reason.
+    or hardware. If the pod is too large for every node that it may use, its size is the main
+    reason.
     """
     closed = closed_control_plane(attempt.pod.pod, cluster)
     groups = [
         group for group in attempt.grouped.split_by(closed, recoverable) if group.example.causes
     ]
     causes = {group.example.node: group.example.causes for group in groups}
-    main = {name: _deciding(own, resource) for name, own in causes.items()}
+    main = {name: _deciding(node_causes, resource) for name, node_causes in causes.items()}
     usable = {name for name, (stage, _) in main.items() if not stage.permanent}
     closed &= usable or {name for name, (stage, _) in main.items() if stage is Stage.TAINTS}
     needs = (Stage.PINNED, Stage.VOLUMES, Stage.HARDWARE)

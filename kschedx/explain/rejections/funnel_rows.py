@@ -1,4 +1,4 @@
-"""The tables on rejecting nodes: rows such as "3 nodes are cordoned", and who uses the closest node."""
+"""The tables of rejections, such as "3 nodes are cordoned", and of the closest node's users."""
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
@@ -297,7 +297,9 @@ def _taint(cause: placement.UntoleratedTaint, group: NodeGroup, evidence: Eviden
         return "have the control-plane taint"
     if is_startup_taint(cause.key):
         return f"have the startup taint {cause.key}"
-    if any(own is not cause and own.subject() != cause.subject() for own in group.causes.values()):
+    if any(
+        other is not cause and other.subject() != cause.subject() for other in group.causes.values()
+    ):
         return f"have a taint with the key {cause.key}"
     return f"have the taint {Taint(cause.key, cause.value, cause.effect)}"
 
@@ -413,7 +415,8 @@ _PHRASES: Final[Mapping[type[Cause], Callable[[Any, NodeGroup, Evidence], str]]]
         f"{'lack' if cause.required else 'have'} the label {cause.label}, against the policy"
     ),
     legacy.ServiceElsewhere: lambda cause, *_: (
-        f"lack {few_names(['='.join(label) for label in cause.labels])}, which its Service is tied to"
+        f"lack {few_names(['='.join(label) for label in cause.labels])}, "
+        "which its Service is tied to"
     ),
     # Devices
     devices.TooFewDevices: lambda _, group, __: (

@@ -1,1 +1,1 @@
-"""What the real scheduler and the kubelets report about a pod, and how that agrees with the replay."""
+"""What the real scheduler and the kubelets report about a pod, and how the replay agrees."""

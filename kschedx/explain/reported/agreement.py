@@ -64,7 +64,7 @@ class Replayed(Record):
     can_write_reason: Callable[[str], bool] | None = None
     """The function that says whether this version can write a reason; None if it can write any."""
     has_what_if_changes: bool = False
-    """Whether the user has made hypothetical changes, which the recorded message does not reflect."""
+    """Whether the user made hypothetical changes, which the recorded message does not reflect."""
 
     @classmethod
     def of(cls, attempt: Attempt, *, has_what_if_changes: bool = False) -> Self:
@@ -137,7 +137,10 @@ def _first_difference(recorded: str, replayed: str) -> str:
     before, now = old.reasons or {}, new.reasons or {}
     for text in sorted({*before, *now}):
         if before.get(text, 0) != now.get(text, 0):
-            return f'"{text}" recorded for {before.get(text, 0)} nodes, replayed for {now.get(text, 0)}'
+            return (
+                f'"{text}" recorded for {before.get(text, 0)} nodes, '
+                f"replayed for {now.get(text, 0)}"
+            )
     if old.tail != new.tail:
         return f'the end differs: recorded "{old.tail}", replayed "{new.tail}"'
     return ""
@@ -169,14 +172,15 @@ def _gist(message: str) -> Counter[str] | None:
         return None
     gist: Counter[str] = Counter()
     for text, count in (parsed.reasons or {parsed.prefilter: parsed.node_count}).items():
-        gist[next((own for own in REWORDED if re.search(own, text)), text)] += count
+        gist[next((pattern for pattern in REWORDED if re.search(pattern, text)), text)] += count
     return gist
 
 
 def gives_same_reasons(recorded: str, replayed: str) -> bool:
     """Return whether two messages reject the same numbers of nodes for the same reasons.
 
-    A reason that is found before any node is checked has had several forms, with and without numbers.
+    A reason that is found before any node is checked has had several forms, with and without
+    numbers.
     """
     parsed = parse_fit_error(replayed)
     if parsed is None or parsed.prefilter:

@@ -63,7 +63,7 @@ class Gap(Record):
 def _input_lacks(lacks: tuple[str, ...], recorded: str) -> str:
     """Return a clause that suggests an affinity only if the recorded message shows one."""
     has_one = re.search(f"match pod (?:anti-)?affinity|{PINNED_REASON}", recorded)
-    others = [own for own in lacks if has_one or own != AFFINITY]
+    others = [lack for lack in lacks if has_one or lack != AFFINITY]
     if not others:
         return "The input does not show whether the pod has an affinity"
     return f"The input lacks {few_names(others)}"
@@ -71,14 +71,14 @@ def _input_lacks(lacks: tuple[str, ...], recorded: str) -> str:
 
 def lacking(pod: Pod, snapshot: Snapshot) -> tuple[str, ...]:
     """Return, in words, the most decisive fields that are unknown for this pod's replay."""
-    own, of_nodes = snapshot.unknown_of(pod), snapshot.unknown_in(Node)
-    words = [text for path, text in _WORDS[Pod].items() if path in own]
-    if unknown.CONTAINERS in own and unknown.VOLUMES in own:
+    of_pod, of_nodes = snapshot.unknown_of(pod), snapshot.unknown_in(Node)
+    words = [text for path, text in _WORDS[Pod].items() if path in of_pod]
+    if unknown.CONTAINERS in of_pod and unknown.VOLUMES in of_pod:
         words = ["the pod's spec"]
-    elif unknown.AFFINITY in own and (pod.spec.init_containers or pod.spec.runtime_class_name):
+    elif unknown.AFFINITY in of_pod and (pod.spec.init_containers or pod.spec.runtime_class_name):
         words.append("its sidecars" if pod.spec.init_containers else "its overhead")
     words += [text for path, text in _WORDS[Node].items() if path in of_nodes]
-    return tuple(words or [OTHER_RULES] * bool(snapshot.unknown_in(Pod)))
+    return (OTHER_RULES,) if not words and snapshot.unknown_in(Pod) else tuple(words)
 
 
 def has_whole_nodes(snapshot: Snapshot) -> bool:
@@ -112,7 +112,10 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
         is_same = _preempts_alike(attempt, parsed.tail if parsed else "")
         return None if is_same else Gap.of(("the priorities and rules of other pods",))
     if parsed is not None and parsed.node_count != count:
-        nodes = f"The input has {format_count(count, 'node')}, and the message counts {parsed.node_count}."
+        nodes = (
+            f"The input has {format_count(count, 'node')}, "
+            f"and the message counts {parsed.node_count}."
+        )
         return Gap(OTHER_NODES, nodes)
     if lacks[0] == AFFINITY and _matches_no_node(recorded) and has_whole_nodes(snapshot):
         sentence = f"The input lacks {AFFINITY}, so it does not show which rule the nodes fail."
@@ -123,8 +126,10 @@ def gap_in(attempt: Attempt, snapshot: Snapshot) -> Gap | None:
 def _matches_no_node(recorded: str) -> bool:
     """Return whether the message has no other reason than the pod's rules for node labels."""
     parsed = parse_fit_error(recorded)
-    reasons = {own for own in (parsed and parsed.reasons) or () if "[NodeAffinity]" not in own}
-    return bool(reasons) and all(re.search(SELECTOR_REASON, own) for own in reasons)
+    reasons = {
+        reason for reason in (parsed and parsed.reasons) or () if "[NodeAffinity]" not in reason
+    }
+    return bool(reasons) and all(re.search(SELECTOR_REASON, reason) for reason in reasons)
 
 
 def _preempts_alike(attempt: Attempt, recorded: str) -> bool:
@@ -134,7 +139,7 @@ def _preempts_alike(attempt: Attempt, recorded: str) -> bool:
     replayed = attempt.message.partition("preemption: ")[2]
     if dry_run is None:
         return not (evicts and "preemption: " in recorded)
-    after_evictions = (own for own in dry_run.reasons or () if "reemption" not in own)
+    after_evictions = (reason for reason in dry_run.reasons or () if "reemption" not in reason)
     return not evicts and all(reason in replayed for reason in after_evictions)
 
 

@@ -61,20 +61,22 @@ class StartProgress(Record):
     pulling: bool
     """Whether the kubelet last reported that it pulls an image."""
     awaits_scheduler: bool
-    """Whether a WaitForFirstConsumer claim is never bound, because the pod bypassed the scheduler."""
+    """Whether a WaitForFirstConsumer claim is never bound, as the pod bypassed the scheduler."""
 
     @classmethod
     def of(cls, pod: Pod, snapshot: Snapshot, calendar: Calendar) -> Self:
         """Read the progress of a Pending pod that has a node."""
         status = pod.status
         statuses = (*status.init_container_statuses, *status.container_statuses)
-        failing = next((own for own in statuses if _fails(own)), None)
+        failing = next(
+            (container_status for container_status in statuses if _fails(container_status)), None
+        )
         current = failing or _running_init_container(pod)
         events = [each for each in events_of(snapshot, pod) if not is_refuted(each, pod, snapshot)]
         sandbox = pod.condition("PodReadyToStartContainers")
         prepared = current is not None or (sandbox is not None and sandbox.status == "True")
-        claims = (f"{pod.namespace}/{claim_name(pod, own)}" for own in pod.spec.volumes)
-        pulls = [own.reason for own in events if own.reason in ("Pulling", "Pulled")]
+        claims = (f"{pod.namespace}/{claim_name(pod, volume)}" for volume in pod.spec.volumes)
+        pulls = [event.reason for event in events if event.reason in ("Pulling", "Pulled")]
         return cls(
             seconds=_age(pod, snapshot, calendar),
             exact=calendar.known and bool(status.start_time or not snapshot.unknown_of(pod)),
@@ -133,13 +135,15 @@ def _running_init_container(pod: Pod) -> ContainerStatus | None:
     initialized = pod.condition("Initialized")
     if initialized is not None and initialized.status == "True":
         return None
-    started = [own for own in pod.status.init_container_statuses if own.state.waiting is None]
+    started = [
+        status for status in pod.status.init_container_statuses if status.state.waiting is None
+    ]
     return started[-1] if started and not started[-1].ready else None
 
 
 def _container(pod: Pod, name: str) -> Container:
     containers = (*pod.spec.init_containers, *pod.spec.containers)
-    return next((own for own in containers if own.name == name), Container(name))
+    return next((container for container in containers if container.name == name), Container(name))
 
 
 def _age(pod: Pod, snapshot: Snapshot, calendar: Calendar) -> int | None:
@@ -147,7 +151,9 @@ def _age(pod: Pod, snapshot: Snapshot, calendar: Calendar) -> int | None:
     since = scheduled.last_transition_time if scheduled is not None else None
     at = calendar.seconds(since or pod.status.start_time or pod.metadata.creation_timestamp)
     node = snapshot.get(Node, pod.spec.node_name)
-    beats = node is not None and any(own.last_heartbeat_time for own in node.status.conditions)
+    beats = node is not None and any(
+        condition.last_heartbeat_time for condition in node.status.conditions
+    )
     if at is None or not (calendar.known or beats or at):  # its own timestamp is no clock
         return None
     return max(0, -at)
@@ -179,8 +185,8 @@ def _setback(events: Sequence[Reported]) -> Reported | None:
     step = SANDBOX_EVENTS if failures and failures[0].reason in SANDBOX_EVENTS else VOLUME_EVENTS
     # While one volume fails, the kubelet also reports that it has timed out waiting for all.
     return min(
-        (own for own in failures if own.reason in step),
-        key=lambda own: own.meaning is Meaning.TIMED_OUT,
+        (failure for failure in failures if failure.reason in step),
+        key=lambda failure: failure.meaning is Meaning.TIMED_OUT,
         default=None,
     )
 
@@ -190,8 +196,10 @@ def _awaits_scheduler(key: str, snapshot: Snapshot) -> bool:
     claim = snapshot.get(PersistentVolumeClaim, key)
     if claim is None or claim.spec.volume_name or SELECTED_NODE in claim.metadata.annotations:
         return False
-    own = snapshot.get(StorageClass, class_of(claim))
-    return own is not None and own.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+    storage_class = snapshot.get(StorageClass, class_of(claim))
+    return (
+        storage_class is not None and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+    )
 
 
 class Placement(Record):

@@ -28,7 +28,7 @@ _PUBLIC: Final = (
     r"node\(s\) (?:were|had) (?:not ready|(?:memory|disk|pid) pressure|unavailable network)",
     r"node\(s\) didn't satisfy plugin\(s\) \[NodeAffinity\]",
     r"pod has unbound (?:immediate )?PersistentVolumeClaims",
-    *(own for own, _, _ in MEANINGS if not re.search(r"\\[Sw]|\.[*+]", own)),
+    *(pattern for pattern, _, _ in MEANINGS if not re.search(r"\\[Sw]|\.[*+]", pattern)),
 )
 """The patterns of the reasons that consist of fixed words."""
 _ANY_TAINT: Final = "node(s) had untolerated taint(s)"
@@ -78,20 +78,24 @@ class RecordedMessage(Record):
     def by_weight(self) -> list[RecordedReason]:
         """The reasons of the pod's own nodes first, and without those that only tie it to them."""
         ties = f"{PINNED_REASON}|{SELECTOR_REASON}" if self.is_daemon else PINNED_REASON
-        found = [own for own in self.reasons if not re.search(ties, own.text)] or self.reasons
+        found = [
+            reason for reason in self.reasons if not re.search(ties, reason.text)
+        ] or self.reasons
         return sorted(
-            found, key=lambda own: (not re.search(FIRST_REASONS, own.text), self.rank(own))
+            found, key=lambda reason: (not re.search(FIRST_REASONS, reason.text), self.rank(reason))
         )
 
     @property
     def is_pinned(self) -> bool:
         """Whether the pod may use only one node."""
-        others = sum(own.nodes for own in self.reasons if re.search(PINNED_REASON, own.text))
+        others = sum(
+            reason.nodes for reason in self.reasons if re.search(PINNED_REASON, reason.text)
+        )
         return self.is_daemon or 0 < others == self.node_count - 1
 
     @property
     def short_resources(self) -> list[str]:
-        found = (re.fullmatch(r"Insufficient (\S+)", own.text) for own in self.reasons)
+        found = (re.fullmatch(r"Insufficient (\S+)", reason.text) for reason in self.reasons)
         return [match[1] for match in found if match]
 
     @property
@@ -110,7 +114,7 @@ class RecordedMessage(Record):
         return f"{quoted(first.text, _MAX_SUMMARY_LENGTH)}{nodes}{more}"
 
     def sentences(self, limit: int) -> Iterator[str]:
-        """Yield a plain sentence for each of the first `limit` reasons in the scheduler's message."""
+        """Yield a sentence for each of the first `limit` reasons in the scheduler's message."""
         for reason in self.by_weight[:limit]:
             words = f'"{reason.text}"' if reason.message == reason.text else reason.message
             if reason.nodes:
@@ -176,14 +180,15 @@ def without_names(message: str) -> str:
     for text, nodes in (parsed.reasons or {parsed.prefilter: 0}).items():
         is_taint = re.match(r"node\(s\) had (untolerated )?taint", text)
         counts[_ANY_TAINT if is_taint else text] += nodes
-    if not all(any(re.fullmatch(own, text) for own in _PUBLIC) for text in counts):
+    if not all(any(re.fullmatch(pattern, text) for pattern in _PUBLIC) for text in counts):
         return ""
     reasons = ", ".join(
         sorted(f"{nodes} {text}" if nodes else text for text, nodes in counts.items())
     )
     rest = parsed.tail.partition("preemption: ")[2]
     tail = without_names(rest) if rest and "preemption: " not in rest else ""
-    return f"0/{parsed.node_count} nodes are available: {reasons}.{f' preemption: {tail}' * bool(tail)}"
+    message = f"0/{parsed.node_count} nodes are available: {reasons}."
+    return f"{message} preemption: {tail}" if tail else message
 
 
 def _reason(text: str, nodes: int) -> RecordedReason:

@@ -241,7 +241,8 @@ class RequestOrigin(Record):
         before = f" from {unit.number(self.before)}" if self.before else ""
         verb = "raised" if before else "set"
         return as_sentence(
-            f"{self.actor} {verb} the {unit.resource} request of container {self.container}{before} to {after}"
+            f"{self.actor} {verb} the {unit.resource} request of container "
+            f"{self.container}{before} to {after}"
         )
 
 
@@ -255,12 +256,12 @@ def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[Request
     written, exact = _template_containers(pod, snapshot)
     origins = []
     for container in _containers(pod.spec):
-        after, own = _request(container, resource), written.get(container.name)
-        before = None if own is None else _written_request(own, resource)
+        after, stated = _request(container, resource), written.get(container.name)
+        before = None if stated is None else _written_request(stated, resource)
         if after <= (before or 0):
             continue
         found = partial(RequestOrigin, container=container.name, before=before, after=after)
-        if own is None and written and (exact or container.name in REQUEST_ANNOTATIONS):
+        if stated is None and written and (exact or container.name in REQUEST_ANNOTATIONS):
             origins.append(found(Source.INJECTED_CONTAINER, container.name))
         elif vpa_name_of(pod) and resource in (CPU, MEMORY):
             origins.append(found(Source.VPA, vpa_name_of(pod)))
@@ -276,11 +277,13 @@ def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[Request
 def limit_as_request(pod: Pod, resource: str, snapshot: Snapshot) -> str:
     """Return a container whose template has a limit, which became its request; empty if none."""
     written, _ = _template_containers(pod, snapshot)
-    for container in sorted(_containers(pod.spec), key=lambda own: -_request(own, resource)):
-        own = written.get(container.name)
-        if own is None or resource in own.resources.requests:
+    for container in sorted(
+        _containers(pod.spec), key=lambda candidate: -_request(candidate, resource)
+    ):
+        stated = written.get(container.name)
+        if stated is None or resource in stated.resources.requests:
             continue
-        if 0 < _written_request(own, resource) == _request(container, resource):
+        if 0 < _written_request(stated, resource) == _request(container, resource):
             return container.name
     return ""
 
@@ -301,7 +304,10 @@ def _template_containers(pod: Pod, snapshot: Snapshot) -> tuple[dict[str, Contai
 
 def _containers(spec: PodSpec) -> tuple[Container, ...]:
     """Return the containers that keep running, including sidecars."""
-    return (*spec.containers, *(own for own in spec.init_containers if own.restartable))
+    return (
+        *spec.containers,
+        *(container for container in spec.init_containers if container.restartable),
+    )
 
 
 def _request(container: Container, resource: str) -> int:

@@ -89,7 +89,7 @@ def node_usage(pod: PodView, node: NodeView, cluster: ClusterView) -> tuple[Node
 
 
 def reserving_pods(node: str, pod: PodView, cluster: ClusterView) -> list[PodView]:
-    """Return the other pods that are nominated to the node, and have at least the pod's priority."""
+    """Return the other pods that are nominated to the node with at least the pod's priority."""
     nominated = cluster.nominated.get(node, ())
     return [other for other in nominated if other.key != pod.key and other.priority >= pod.priority]
 

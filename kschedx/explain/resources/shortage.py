@@ -55,11 +55,11 @@ class Shortage(Record, dict=True):
             for node in group.causes
         }
         found = {**self.traces.insufficient, **({PODS: full} if full else {})}
-        own = {
+        by_resource = {
             resource: {node: causes[node] for node in self.nodes if node in causes}
             for resource, causes in sorted(found.items())
         }
-        return {resource: by_node for resource, by_node in own.items() if by_node}
+        return {resource: by_node for resource, by_node in by_resource.items() if by_node}
 
     def lacks(self, node: str) -> dict[str, InsufficientResource]:
         """Return the resources that a node lacks, by name; empty if it is not among `nodes`."""

@@ -196,7 +196,10 @@ class AddNode(Edit):
         like, home = words.cluster.nodes[self.like].node, words.home
         pool, nodes = home.all_pools.by_node[self.like], format_count(count, "node")
         if pool.maximum is not None and (size := len(pool.nodes) + count) > pool.maximum:
-            return f"Raise the maximum of pool {pool.name} from {pool.maximum} to {size}, for {format_count(count, 'more node')}"
+            return (
+                f"Raise the maximum of pool {pool.name} from {pool.maximum} to {size}, "
+                f"for {format_count(count, 'more node')}"
+            )
         if home.speaks_of_pools and pool.nodes[1:]:
             if pool.is_labelled or home.all_pools.items[1:]:
                 return f"Add {nodes} to pool {pool.name} ({machine_type(like)})"
@@ -247,7 +250,10 @@ class AddNode(Edit):
             return f"Add a {pool}{place}{more.removeprefix(',')}.{size}"
         if resized and not self.untainted:
             model = words.home.name(words.home.all_pools.by_node[self.like].nodes)
-            return f"Add {nodes} larger than {f'those of {model}' if model else self.like}{place}{more}."
+            return (
+                f"Add {nodes} larger than "
+                f"{f'those of {model}' if model else self.like}{place}{more}."
+            )
         if self.worker:
             return (
                 f"Add {nodes}{'' if self.room else f' ({machine_size(like.node)})'}{place}{more}."
@@ -285,7 +291,10 @@ class AddNode(Edit):
     def caveats(self, words: Wording) -> tuple[str, ...]:
         if is_local(words.cluster.nodes[self.like].node):
             return (
-                "The nodes of a local cluster share one computer, which must have that much to spare.",
+                (
+                    "The nodes of a local cluster share one computer, "
+                    "which must have that much to spare."
+                ),
             )
         pool, added = words.home.all_pools.by_node[self.like], self.added_nodes(words)
         if added.pool and pool.autoscaler == KARPENTER:
@@ -379,7 +388,11 @@ def _in_zone(zone: str) -> str:
 
 def _spread_labels(pod: Pod, labels: Mapping[str, str]) -> dict[str, str]:
     """Return the `labels` over which the pod must spread, other than hostname and zone."""
-    keys = (own.topology_key for own in pod.spec.topology_spread_constraints if is_hard(own))
+    keys = (
+        constraint.topology_key
+        for constraint in pod.spec.topology_spread_constraints
+        if is_hard(constraint)
+    )
     return {
         key: labels[key]
         for key in keys
@@ -393,6 +406,11 @@ def needs_zone(pod: Pod, cluster: ClusterView) -> bool:
     spec = pod.spec
     sides = (spec.affinity.pod_affinity, spec.affinity.pod_anti_affinity) if spec.affinity else ()
     spread = list(filter(is_hard, spec.topology_spread_constraints))
-    rules = spec.node_selector, spec.required_nodes, [own.required for own in sides if own], spread
+    rules = (
+        spec.node_selector,
+        spec.required_nodes,
+        [side.required for side in sides if side],
+        spread,
+    )
     text = repr((rules, [(v.spec.node_affinity, v.metadata.labels) for v in volumes]))
     return any(map(is_zone_label, text.split("'")))

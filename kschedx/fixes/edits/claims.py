@@ -51,15 +51,17 @@ _DEFAULT_REQUEST: Final[dict[str, Quantity]] = {"storage": "1Gi"}
 
 def is_own_claim(claim: str, pod: Pod) -> bool:
     """Return whether a claim is named after the pod, as "shop/data-web-0" is for pod web-0."""
-    return any(claim == f"{pod.namespace}/{own.name}-{pod.name}" for own in pod.spec.volumes)
+    return any(claim == f"{pod.namespace}/{volume.name}-{pod.name}" for volume in pod.spec.volumes)
 
 
 def pinning_claims(pod: Pod, cluster: ClusterView) -> tuple[str, ...]:
-    """Return the claims that a StatefulSet would recreate, and that tie its pod to certain nodes."""
+    """Return the claims that a StatefulSet would recreate, and that tie its pod to some nodes."""
     if not workload_kind(pod.metadata.controller).has_ordinals:
         return ()
     volumes = bound_volumes(pod, cluster.snapshot)
-    return tuple(key for key, own in volumes if own.spec.node_affinity and is_own_claim(key, pod))
+    return tuple(
+        key for key, volume in volumes if volume.spec.node_affinity and is_own_claim(key, pod)
+    )
 
 
 def _recreate_unbound(
@@ -140,19 +142,21 @@ def is_unused(claim: PersistentVolumeClaim, pod: Pod, cluster: ClusterView) -> b
     if created is None or made is None or created > made or not snapshot.read(VolumeAttachment):
         return False
     attachments = snapshot.all(VolumeAttachment).values()
-    is_attached = any(own.spec.source.persistent_volume_name == volume.name for own in attachments)
+    is_attached = any(
+        attachment.spec.source.persistent_volume_name == volume.name for attachment in attachments
+    )
     return not is_attached and not _has_other_users(claim, pod, snapshot)
 
 
 def _has_other_users(claim: PersistentVolumeClaim, pod: Pod, snapshot: Snapshot) -> bool:
     """Return whether another pod names the claim, or a workload whose pods may be gone by now."""
-    own = {pod.metadata.uid, *(owner.metadata.uid for owner in controllers(pod, snapshot))}
+    uids = {pod.metadata.uid, *(owner.metadata.uid for owner in controllers(pod, snapshot))}
     kinds: tuple[type[Object], ...] = (Pod, CronJob, *WORKLOADS_BY_NAME.values())
     return any(
         volume.persistent_volume_claim and volume.persistent_volume_claim.claim_name == claim.name
         for kind in kinds
         for item in snapshot.all(kind).values()
-        if item.namespace == pod.namespace and item.metadata.uid not in own
+        if item.namespace == pod.namespace and item.metadata.uid not in uids
         for volume in written_spec(item).volumes
     )
 
@@ -188,8 +192,8 @@ class _ClaimTemplate(Record):
 def _template_of(claim: str, pod: Pod, cluster: ClusterView) -> _ClaimTemplate | None:
     """Return the template from which the pod's workload creates the claim, if there is one."""
     owner = template_owner(pod, cluster.snapshot)
-    for place, own in enumerate(owner.claim_templates if owner is not None else ()):
-        if owner is not None and claim == f"{pod.namespace}/{own.metadata.name}-{pod.name}":
+    for place, template in enumerate(owner.claim_templates if owner is not None else ()):
+        if owner is not None and claim == f"{pod.namespace}/{template.metadata.name}-{pod.name}":
             return _ClaimTemplate(owner, place)
     return None
 
@@ -255,7 +259,7 @@ class RecreateClaim(Edit):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
         new = _recreate_unbound(claim, self.storage_class)
-        cluster = cluster.without_objects(PersistentVolume, [self.volume] * self.lost)
+        cluster = cluster.without_objects(PersistentVolume, [self.volume] if self.lost else [])
         return cluster.with_objects([*_binding_late(self.storage_class, cluster), new])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -300,13 +304,14 @@ class LabelVolume(Edit):
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         has = cluster.snapshot.all(PersistentVolume)[self.volume].labels
-        overwrite = ["--overwrite"] * any(own.partition("=")[0] in has for own in self.labels)
+        is_changed = any(label.partition("=")[0] in has for label in self.labels)
+        overwrite = ["--overwrite"] if is_changed else []
         command = kubectl("label", "pv", self.volume, *self.labels, *overwrite)
         return Step(self.code, self.message, command=command)
 
 
 class CorrectSelector(LabelVolume):
-    """An edit that recreates an unbound claim, with the volume's label in place of a misspelt one."""
+    """An edit that recreates an unbound claim, with the volume's label for a misspelt one."""
 
     code: ClassVar[str] = "correct-selector"
     wrong_key: str
@@ -380,8 +385,8 @@ class ProvideClaim(Edit):
         stem = key.rstrip("0123456789")
         others = (
             name
-            for name, own in sorted(cluster.snapshot.all(PersistentVolumeClaim).items())
-            if name != key != stem == name.rstrip("0123456789") and own.spec == claim.spec
+            for name, sibling in sorted(cluster.snapshot.all(PersistentVolumeClaim).items())
+            if name != key != stem == name.rstrip("0123456789") and sibling.spec == claim.spec
         )
         # The API lets an unset class be set, but not one that is set to "".
         former = "" if claim.takes_default else class_of(claim) or '""'
@@ -401,8 +406,8 @@ class ProvideClaim(Edit):
         known = cluster.snapshot.all(PersistentVolumeClaim)
         claims = (known.get(key) or self._new() for key in (self.claim, *self.others))
         changed = (
-            replace(own, spec=replace(own.spec, storage_class_name=self.storage_class))
-            for own in claims
+            replace(claim, spec=replace(claim.spec, storage_class_name=self.storage_class))
+            for claim in claims
         )
         return cluster.with_objects([*_binding_late(self.storage_class, cluster), *changed])
 
@@ -423,7 +428,10 @@ class ProvideClaim(Edit):
         if not self.former:
             body = compact_json({"spec": spec})
             names = (key.partition("/")[2] for key in keys)
-            commands = (kubectl("patch", "pvc", own, "-n", namespace, "-p", body) for own in names)
+            commands = (
+                kubectl("patch", "pvc", claim_name, "-n", namespace, "-p", body)
+                for claim_name in names
+            )
         elif template is not None:
             commands = (renew_claim_command(key, template.claim.metadata.name) for key in keys)
         else:

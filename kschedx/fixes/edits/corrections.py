@@ -174,27 +174,27 @@ class CorrectTaint(Edit):
         It is if nothing tolerates it, and the other spelling is well known or in use elsewhere.
         """
         meant = (
-            replace(taint, **{name: getattr(own, name)})
-            for own in spec.tolerations
+            replace(taint, **{name: getattr(toleration, name)})
+            for toleration in spec.tolerations
             for name in ("key", "value")
-            if meant_name(getattr(taint, name), [getattr(own, name)])
+            if meant_name(getattr(taint, name), [getattr(toleration, name)])
         )
-        right = next((own for own in meant if _names(spec, own)), None)
+        right = next((candidate for candidate in meant if _names(spec, candidate)), None)
         if right is None or purpose_of(taint.key, taint.value):
             return None
         specs = {
-            own.metadata.controller or own.key: own.spec
-            for own in cluster.snapshot.all(Pod).values()
+            pod.metadata.controller or pod.key: pod.spec
+            for pod in cluster.snapshot.all(Pod).values()
         }
-        nodes = {name: own.node.spec.taints for name, own in cluster.nodes.items()}
+        nodes = {name: view.node.spec.taints for name, view in cluster.nodes.items()}
         is_usual = (
             purpose_of(right.key, right.value)
-            or any(right in own for own in nodes.values())
-            or sum(_names(own, right) for own in specs.values()) > 1
+            or any(right in node for node in nodes.values())
+            or sum(_names(pod_spec, right) for pod_spec in specs.values()) > 1
         )
-        if not is_usual or any(_names(own, taint) for own in specs.values()):
+        if not is_usual or any(_names(pod_spec, taint) for pod_spec in specs.values()):
             return None
-        return cls(taint, right, tuple(name for name, own in nodes.items() if taint in own))
+        return cls(taint, right, tuple(name for name, taints in nodes.items() if taint in taints))
 
     @property
     def message(self) -> str:
@@ -209,8 +209,8 @@ class CorrectTaint(Edit):
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         nodes = (cluster.nodes[name].node.without_taint(self.wrong) for name in self.nodes)
         return cluster.with_objects(
-            replace(own, spec=replace(own.spec, taints=(*own.spec.taints, self.right)))
-            for own in nodes
+            replace(node, spec=replace(node.spec, taints=(*node.spec.taints, self.right)))
+            for node in nodes
         )
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -219,7 +219,9 @@ class CorrectTaint(Edit):
 
 def _names(spec: PodSpec, taint: Taint) -> bool:
     """Return whether a pod tolerates the taint by its key, and not with all others."""
-    return not untolerated_taints([taint], tuple(own for own in spec.tolerations if own.key))
+    return not untolerated_taints(
+        [taint], tuple(toleration for toleration in spec.tolerations if toleration.key)
+    )
 
 
 class UndoRollout(Edit):
@@ -234,7 +236,7 @@ class UndoRollout(Edit):
 
     @classmethod
     def of(cls, item: Workload, snapshot: Snapshot) -> Self | None:
-        """Create the edit; None if there is no earlier revision, or an operator writes the template."""
+        """Create the edit; None without an earlier revision, or if an operator writes it."""
         previous = previous_revision(item, snapshot)
         if previous is None or item.metadata.controller or operator_of(item):
             return None
@@ -242,7 +244,8 @@ class UndoRollout(Edit):
         revision = f"revision {number}" if number else "its previous revision"
         action = f"Roll {name} back to {revision}."
         target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
-        command = kubectl("rollout", "undo", *target, *[f"--to-revision={number}"] * bool(number))
+        to_revision = [f"--to-revision={number}"] if number else []
+        command = kubectl("rollout", "undo", *target, *to_revision)
         if (source := deliverer(item, snapshot)) is not None:
             action = f"Revert the last change of {name} in the source of {source.name}."
             command = ""

@@ -30,11 +30,14 @@ _MISSING: Final[dict[str, tuple[str, Any, bool]]] = {
     "root-unset": ("runAsNonRoot", True, True),
     "seccomp-unset": ("seccompProfile", {"type": "RuntimeDefault"}, True),
 }
-"""The field and the value that each rule of Pod Security requires, and whether the pod can set it."""
+"""The field and value that each rule of Pod Security requires, and whether the pod can set it."""
 
 
 class UnreadFieldEdit(PodEdit):
-    """Base class of the edits of a field that kschedx's types lack. `unread_patch` has the change."""
+    """Base class of the edits of a field that kschedx's types lack.
+
+    `unread_patch` has the change.
+    """
 
     field: ClassVar[str]
 
@@ -95,17 +98,17 @@ class CompleteSecurityContext(UnreadFieldEdit):
         return (caveat,) if "root-unset" in self.rules else ()
 
     def apply_to_workload(self, workload: W) -> W:
-        traits = (own for own in self.traits if own[0] not in self.rules)
+        traits = (trait for trait in self.traits if trait[0] not in self.rules)
         return with_traits(super().apply_to_workload(workload), traits)
 
     def unread_patch(self, original: Any, path: str) -> tuple[Operation, ...]:
         return tuple(
-            {"op": "add", "path": path + at, "value": own} for at, own in self._additions()
+            {"op": "add", "path": path + at, "value": value} for at, value in self._additions()
         )
 
     def _additions(self) -> Iterator[tuple[str, Any]]:
         contexts: dict[str, dict[str, Any]] = {}
-        for rule, place in sorted(own for own in self.traits if own[0] in self.rules):
+        for rule, place in sorted(trait for trait in self.traits if trait[0] in self.rules):
             name, value, in_pod = _MISSING[rule]
             if name == "capabilities" and (name, place) in self.traits:  # keep those that it adds
                 name, value = "capabilities/drop", value["drop"]
@@ -113,7 +116,7 @@ class CompleteSecurityContext(UnreadFieldEdit):
         for place, fields in sorted(contexts.items()):
             if ("context", place) in self.traits:
                 yield from (
-                    (f"{place}/securityContext/{name}", own) for name, own in fields.items()
+                    (f"{place}/securityContext/{name}", setting) for name, setting in fields.items()
                 )
             else:
                 yield f"{place}/securityContext", fields
@@ -162,11 +165,12 @@ class SetResources(PodEdit):
         return f"set {self.side}.{self.resource} to {amounts}"
 
     def describe_with(self, others: Any, words: Wording) -> str:
-        fields = dict.fromkeys(f"{own.side}.{own.resource}" for own in (self, *others))
+        fields = dict.fromkeys(f"{edit.side}.{edit.resource}" for edit in (self, *others))
         return f"Set {join_names(list(fields))} in {words.workload}."
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
-        return ("Check that this is enough for the application.",) * (self.side == "limits")
+        is_limit = self.side == "limits"
+        return ("Check that this is enough for the application.",) if is_limit else ()
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(self._set)
@@ -174,8 +178,8 @@ class SetResources(PodEdit):
     def _set(self, container: Container) -> Container:
         if (amount := dict(self.amounts).get(container.name)) is None:
             return container
-        own = {self.resource: amount}
-        amounts = {self.side: getattr(container.resources, self.side) | own}
+        wanted = {self.resource: amount}
+        amounts = {self.side: getattr(container.resources, self.side) | wanted}
         return replace(container, resources=replace(container.resources, **amounts))
 
 
@@ -189,7 +193,10 @@ class CreatePriorityClass(Edit):
 
     @property
     def message(self) -> str:
-        return f"create PriorityClass {self.name} again, with the value {self.value} that pods still have"
+        return (
+            f"create PriorityClass {self.name} again, "
+            f"with the value {self.value} that pods still have"
+        )
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         created = PriorityClass(metadata=ObjectMeta(self.name), value=self.value)
@@ -276,8 +283,8 @@ class Resume(Edit):
         return f"resume {self.target.kind} {self.target.name}, unless it was stopped on purpose"
 
     def apply_to_workload(self, workload: W) -> W:
-        own: Any = workload
-        return replace(workload, spec=replace(own.spec, **{self.field: False}))
+        changed: Any = workload
+        return replace(workload, spec=replace(changed.spec, **{self.field: False}))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target, patch = self.target, {"spec": {self.field: False}}

@@ -36,7 +36,10 @@ class DeletePods(Edit):
         if not harm.startswith("nothing recreates"):
             return f"Avoid deleting {words.pods(self.pods)}: {harm}."
         they = agree(len(self.pods), "it has", "they have")
-        return f"Avoid deleting {words.names(self.pods)}: {they} no controller and would not come back."
+        return (
+            f"Avoid deleting {words.names(self.pods)}: "
+            f"{they} no controller and would not come back."
+        )
 
     def command(self) -> str:
         return delete_command(self.pods)
@@ -102,7 +105,10 @@ class RecreatePods(Edit):
     def describe(self, words: Wording) -> str:
         they = agree(len(self.pods), "it is", "they are")
         action = "Once the change is applied, delete" if words.new else "Delete"
-        return f"{action} {words.names(self.pods)}, so that {they} recreated from the current template."
+        return (
+            f"{action} {words.names(self.pods)}, "
+            f"so that {they} recreated from the current template."
+        )
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(Pod, self.pods)

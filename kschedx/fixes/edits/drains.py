@@ -74,7 +74,7 @@ class AddDrainOptions(Edit):
 
 
 class RestartElsewhere(Edit):
-    """An edit that restarts a Deployment while nodes are cordoned, so that no eviction is needed."""
+    """An edit that restarts a Deployment while nodes are cordoned, so that nothing is evicted."""
 
     code: ClassVar[str] = "restart-elsewhere"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -173,7 +173,10 @@ def _why_cordon(nodes: Sequence[str]) -> tuple[str, ...]:
 
 
 def _cordon(nodes: Sequence[str]) -> str:
-    """Return a step's prerequisite. Unlike its command, that stays if the change is made elsewhere."""
+    """Return a step's prerequisite.
+
+    Unlike its command, that stays if the change is made elsewhere.
+    """
     return kubectl("cordon", *nodes) if nodes else ""
 
 
@@ -226,7 +229,10 @@ class EvictUnhealthyPods(BudgetEdit):
         )
 
     def describe(self, words: Wording) -> str:
-        return f"Let PodDisruptionBudget {words.name(self.budget)} allow the eviction of pods that are not Ready."
+        return (
+            f"Let PodDisruptionBudget {words.name(self.budget)} allow the "
+            "eviction of pods that are not Ready."
+        )
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         return f"Let {self.name_with(others, words)} allow the eviction of pods that are not Ready."
@@ -246,7 +252,10 @@ class AllowOneEviction(BudgetEdit):
         return f"set maxUnavailable: 1 in PodDisruptionBudget {self.budget}"
 
     def describe(self, words: Wording) -> str:
-        return f"Let PodDisruptionBudget {words.name(self.budget)} allow one eviction (maxUnavailable 1)."
+        return (
+            f"Let PodDisruptionBudget {words.name(self.budget)} allow "
+            "one eviction (maxUnavailable 1)."
+        )
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         return f"Let {self.name_with(others, words)} allow one eviction (maxUnavailable 1)."
@@ -265,7 +274,10 @@ class NarrowBudget(BudgetEdit):
 
     @property
     def message(self) -> str:
-        return f"leave pods with the label {self.label} out of the selector of PodDisruptionBudget {self.budget}"
+        return (
+            f"leave pods with the label {self.label} out of the selector "
+            f"of PodDisruptionBudget {self.budget}"
+        )
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         selector = budget.spec.selector or LabelSelector()
@@ -283,7 +295,10 @@ class CountBudgetInPods(BudgetEdit):
 
     @property
     def message(self) -> str:
-        return f"use minAvailable: {self.pods} in PodDisruptionBudget {self.budget}, which needs no replica count"
+        return (
+            "use minAvailable: "
+            f"{self.pods} in PodDisruptionBudget {self.budget}, which needs no replica count"
+        )
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         spec = replace(budget.spec, min_available=self.pods, max_unavailable=None)
@@ -305,16 +320,19 @@ class RespectCordon(PodEdit):
         return f"narrow the tolerations of {self.workload}, so that it stays off cordoned nodes"
 
     def describe(self, words: Wording) -> str:
-        return f"Let {self.workload} tolerate only the NoSchedule taints that it needs, and not the cordon."
+        return (
+            f"Let {self.workload} tolerate only the NoSchedule taints that it needs, "
+            "and not the cordon."
+        )
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         kept: list[Toleration] = []
-        for own in pod.spec.tolerations:
-            if not tolerates(own, UNSCHEDULABLE):
-                kept.append(own)
-            elif not own.key:
+        for toleration in pod.spec.tolerations:
+            if not tolerates(toleration, UNSCHEDULABLE):
+                kept.append(toleration)
+            elif not toleration.key:
                 kept += [Toleration(key, "Exists", effect=NO_SCHEDULE) for key in self.needed]
-                kept += [] if own.effect else [replace(own, effect=NO_EXECUTE)]
+                kept += [] if toleration.effect else [replace(toleration, effect=NO_EXECUTE)]
         return pod.with_spec(tolerations=tuple(dict.fromkeys(kept)))
 
 
@@ -340,7 +358,7 @@ class DeleteBudget(BudgetEdit):
 
 
 class SetOperatorField(Edit):
-    """An edit of one field of a custom resource, from which its operator writes pods and budgets."""
+    """An edit of a custom resource's field, from which its operator writes pods and budgets."""
 
     code: ClassVar[str] = "set-operator-field"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -408,7 +426,7 @@ class AddInstance(SetOperatorField):
 
 
 class OneNodeAtATime(Edit):
-    """An edit that drains each node with a command of its own, and brings it back before the next."""
+    """An edit that drains each node separately, and brings it back before the next."""
 
     code: ClassVar[str] = "one-node-at-a-time"
     cost: ClassVar[Cost] = Cost.REPAIRED

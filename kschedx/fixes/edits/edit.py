@@ -70,7 +70,7 @@ class Wording(Record, dict=True):
         return few_names([*named, *groups])
 
     def amounts(self, resource: str, before: int, after: int) -> tuple[str, str]:
-        """Return an amount and its new value, in the answer's unit if that shows the value exactly."""
+        """Return an amount and its new value, in the answer's unit if that is exact."""
         unit = self.unit(resource) if self.unit else Unit.of(resource, before, [after])
         if unit.number(after) != unit.number(after, needed=True):
             unit = Unit.of(resource, after, [before, 1])
@@ -102,13 +102,16 @@ class Cost(enum.IntEnum):
 
 
 class Approach(enum.IntEnum):
-    """The way in which a fix solves a pod's problem. Those that keep more of its purpose come first."""
+    """The way in which a fix solves a pod's problem.
+
+    Those that keep more of its purpose come first.
+    """
 
     WAIT = 0
     REPAIR = 1
-    """The fix repairs what is broken or forgotten, such as an agent or a cordon, or finds out why."""
+    """The fix repairs what is broken or forgotten, such as an agent or cordon, or finds out why."""
     CORRECT = 2
-    """The fix corrects a value that is almost right, or undoes the change that broke the workload."""
+    """The fix corrects a value that is almost right, or undoes the change that broke it."""
     RECREATE = 3
     """The fix recreates something that has never been used, such as an empty claim."""
     JOIN = 4
@@ -276,7 +279,7 @@ class Edit(Record):
         return as_sentence(words.shorten(self.message))
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        """Return one instruction for this edit and others of its kind; empty if each needs its own."""
+        """Return one instruction for this edit and others of its kind; empty if each needs one."""
         return ""
 
     @property
@@ -291,7 +294,7 @@ class Edit(Record):
         return (f"Ask {words.shorten(self.ask)} first.",) if self.ask else ()
 
     def warning(self, words: Wording, harm: str) -> str:
-        """Return a sentence that begins with "Avoid" and warns of the `harm` that the edit would do.
+        """Return a sentence that begins with "Avoid" and warns of the edit's `harm`.
 
         Only destructive edits that users are likely to try have a warning. The others return "".
         """

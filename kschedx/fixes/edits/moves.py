@@ -29,7 +29,7 @@ _PRICES: Final = {
 
 
 class MovePod(Edit):
-    """An edit that evicts one pod while its node is cordoned, so that its replacement goes elsewhere."""
+    """An edit that evicts one pod while its node is cordoned, so that it is recreated elsewhere."""
 
     code: ClassVar[str] = "move-pods"
     cost: ClassVar[Cost] = Cost.OTHER_POD
@@ -76,12 +76,16 @@ class MovePod(Edit):
         return cluster.without_pods([self.pod]).with_objects([pod.with_spec(node_name=self.place)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        """Return the commands. An eviction waits for the pod's budget, which a deletion would not."""
+        """Return the commands.
+
+        An eviction waits for the pod's budget, which a deletion would not.
+        """
         moved = cluster.snapshot.all(Pod)[self.pod]
         mark = f"{_MARK}={zlib.crc32(self.pod.encode()):08x}"
         has_data = _has_scratch_data(moved)
         timeout = f"--timeout={10 + (moved.spec.termination_grace_period_seconds or 0) // 60}m"
-        options = f"--pod-selector={mark}", timeout, *["--delete-emptydir-data"] * has_data
+        delete_data = ["--delete-emptydir-data"] if has_data else []
+        options = f"--pod-selector={mark}", timeout, *delete_data
         # A pod has more labels than its template, such as its zone.
         owner = template_owner(moved, cluster.snapshot)
         labels = (owner.template.metadata.labels if owner else None) or moved.labels

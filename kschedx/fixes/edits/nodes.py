@@ -142,7 +142,10 @@ class RaiseMaxPods(NodeEdit):
         return f"raise the kubelet's maxPods on {self.node} from {self.before} to {self.after}"
 
     def describe(self, words: Wording) -> str:
-        return f"Raise maxPods on {self.node} from {self.before} to {self.after} in the kubelet configuration, and restart the kubelet."
+        return (
+            f"Raise maxPods on {self.node} from {self.before} to {self.after} in the "
+            "kubelet configuration, and restart the kubelet."
+        )
 
     def apply_to_node(self, node: Node) -> Node:
         return node.with_capacity(PODS, exact(PODS, self.after))

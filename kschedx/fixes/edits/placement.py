@@ -94,7 +94,10 @@ class DropNodeSelector(PodEdit):
         return f"remove {self.key}={self.value} from the nodeSelector"
 
     def describe(self, words: Wording) -> str:
-        return f"Remove {self.key}={self.value} from the nodeSelector of {words.workload}, if it can do without."
+        return (
+            f"Remove {self.key}={self.value} from the nodeSelector of {words.workload}, "
+            "if it can do without."
+        )
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return _left_behind(words.pod)
@@ -265,7 +268,10 @@ class WidenPodAffinity(AffinityEdit):
 
     def describe(self, words: Wording) -> str:
         wider, before = domain_word(self.wider), domain_word(self.topology_key)
-        return f"Require only the same {wider} as the pods with {self.selector}, not the same {before}."
+        return (
+            f"Require only the same {wider} as the pods with {self.selector}, "
+            f"not the same {before}."
+        )
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.with_wider_topology(self.topology_key, self.wider)
@@ -358,7 +364,10 @@ class RaiseMaxSkew(SpreadEdit):
     def caveats(self, words: Wording) -> tuple[str, ...]:
         domain = domain_word(self.topology_key)
         return (
-            f"Later pods can be Pending again, as a {domain} may be at most {self.after} pods ahead of another.",
+            (
+                "Later pods can be Pending again, "
+                f"as a {domain} may be at most {self.after} pods ahead of another."
+            ),
         )
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
@@ -366,7 +375,7 @@ class RaiseMaxSkew(SpreadEdit):
 
 
 class HonorTaints(SpreadEdit):
-    """An edit that makes a spread constraint ignore nodes whose taints the pod does not tolerate."""
+    """An edit that makes a spread constraint ignore nodes with taints that are not tolerated."""
 
     code: ClassVar[str] = "honor-taints-in-spread"
     cost: ClassVar[Cost] = Cost.REPAIRED
@@ -530,7 +539,9 @@ class ChangeHostPort(PodEdit):
             inside = self.new_port if pod.spec.host_network else port.container_port
             return replace(port, container_port=inside, host_port=port.host_port and self.new_port)
 
-        return pod.with_containers(lambda own: replace(own, ports=tuple(map(change, own.ports))))
+        return pod.with_containers(
+            lambda container: replace(container, ports=tuple(map(change, container.ports)))
+        )
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         step = PodEdit.step(self, pod, cluster)

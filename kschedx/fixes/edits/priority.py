@@ -75,7 +75,10 @@ class AllowPreemption(RaisePriority):
         return f"use {self.class_words} with preemptionPolicy PreemptLowerPriority"
 
     def describe(self, words: Wording) -> str:
-        return f"Let {words.workload} preempt: give it {self.class_words} with preemptionPolicy PreemptLowerPriority."
+        return (
+            f"Let {words.workload} preempt: "
+            f"give it {self.class_words} with preemptionPolicy PreemptLowerPriority."
+        )
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return RaisePriority.apply_to_pod(self, pod).with_spec(preemption_policy=None)

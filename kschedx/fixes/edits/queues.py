@@ -213,7 +213,7 @@ class ChangeQueue(GroupEdit):
 
 
 class RaiseGroupPriority(GroupEdit):
-    """An edit that gives a PodGroup a higher PriorityClass, so that it comes earlier in its queue."""
+    """An edit that gives a PodGroup a higher PriorityClass, so that it is earlier in its queue."""
 
     code: ClassVar[str] = "raise-group-priority"
     priority: int

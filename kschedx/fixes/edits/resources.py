@@ -76,7 +76,9 @@ class LowerRequest(PodEdit):
         place = "" if words.workload == "the pod" else f" in {words.workload}"
         whose = f"container {self.container}{place}" if several else words.workload
         if self.corrects_unit:
-            before, after = (exact(self.resource, own) for own in (self.before, self.after))
+            before, after = (
+                exact(self.resource, quantity) for quantity in (self.before, self.after)
+            )
             return f"Correct the {self.resource} request of {whose} from {before} to {after}."
         if self.replaces_default:
             most = words.amounts(self.resource, self.before, self.after)[1]
@@ -149,7 +151,7 @@ def largest_request(
 
 
 def _round_request(resource: str, largest: int, before: int) -> int:
-    """Return a request a little below `largest` that a person would write, such as 500m for 582m."""
+    """Return a request a little below `largest` that reads well, such as 500m for 582m."""
     if largest % _ROUND_CAPS.get(resource, 1) == 0:
         return round_down(resource, largest)
     least = largest * _ROUNDING_KEEPS
@@ -243,7 +245,10 @@ class LowerPodRequest(PodEdit):
 
     def describe(self, words: Wording) -> str:
         before, after = words.amounts(self.resource, self.before, self.after)
-        return f"Lower the pod-level {self.resource} request of {words.workload} from {before} to {after}."
+        return (
+            f"Lower the pod-level {self.resource} request of "
+            f"{words.workload} from {before} to {after}."
+        )
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         current = pod.spec.resources
@@ -281,8 +286,8 @@ class LowerOverhead(Edit):
     def message(self) -> str:
         before, after = exact(self.resource, self.before), exact(self.resource, self.after)
         return (
-            f"lower the {self.resource} overhead of RuntimeClass {self.runtime_class} from {before} "
-            f"to {after}, then recreate the pod"
+            f"lower the {self.resource} overhead of RuntimeClass {self.runtime_class} "
+            f"from {before} to {after}, then recreate the pod"
         )
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:

@@ -105,7 +105,10 @@ class SetPartition(Edit):
         )
 
     def describe(self, words: Wording) -> str:
-        return f"Update only one pod of {words.name(self.stateful_set)} first (partition {self.partition})."
+        return (
+            f"Update only one pod of {words.name(self.stateful_set)} "
+            f"first (partition {self.partition})."
+        )
 
     def apply_to_workload(self, workload: W) -> W:
         assert isinstance(workload, StatefulSet)
@@ -118,7 +121,7 @@ class SetPartition(Edit):
 
 
 class LowerPartition(SetPartition):
-    """An edit that lowers a StatefulSet's partition, so that a pod of the old revision is updated."""
+    """An edit that lowers a StatefulSet's partition, so that an outdated pod is updated."""
 
     code: ClassVar[str] = "lower-partition"
     fixed_caveats: ClassVar[tuple[str, ...]] = (
@@ -130,7 +133,10 @@ class LowerPartition(SetPartition):
         return f"set partition {self.partition} in StatefulSet {self.stateful_set}"
 
     def describe(self, words: Wording) -> str:
-        return f"Lower the partition of StatefulSet {words.name(self.stateful_set)} to {self.partition}."
+        return (
+            f"Lower the partition of StatefulSet {words.name(self.stateful_set)} "
+            f"to {self.partition}."
+        )
 
 
 class ScaleDown(Edit):
@@ -168,7 +174,10 @@ class ScaleDown(Edit):
         return (f"This deletes {format_count(len(self.pods), 'pod')}, so ask its owner first.",)
 
     def warning(self, words: Wording, harm: str) -> str:
-        return f"Avoid scaling {self.kind} {words.name(self.workload)} down to {self.replicas}: {harm}."
+        return (
+            f"Avoid scaling {self.kind} {words.name(self.workload)} down to {self.replicas}: "
+            f"{harm}."
+        )
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         first, fewer = cluster.snapshot.all(Pod)[self.pods[0]], len(self.pods)
@@ -245,7 +254,7 @@ class HoldPods(Edit):
 
     @staticmethod
     def can_hold(pod: Pod, cluster: ClusterView) -> bool:
-        """Return whether a user can keep this pending pod from being scheduled, as by suspending a Job.
+        """Return whether a user can hold this pending pod back, as by suspending a Job.
 
         That is impossible for a DaemonSet's pod, or if scaling down would remove a running pod
         first.
@@ -267,7 +276,7 @@ class HoldPods(Edit):
 
 
 def _suspend_command(pod: Pod, cluster: ClusterView) -> str:
-    """Return the command that suspends the pod's Job; empty if it has none, or it would be undone."""
+    """Return the command that suspends the pod's Job; empty without one, or if it is undone."""
     owner, snapshot = pod.metadata.controller, cluster.snapshot
     if owner is None or owner.kind != "Job" or operator_of_pod(pod, snapshot):
         return ""
@@ -322,8 +331,8 @@ class RaiseQuota(Edit):
         return f"raise {self.resource} to {self.hard} in ResourceQuota {self.quota}"
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        limits = ", ".join(f"{own.resource} to {own.hard}" for own in (self, *others))
-        is_one = all(own.quota == self.quota for own in others)
+        limits = ", ".join(f"{edit.resource} to {edit.hard}" for edit in (self, *others))
+        is_one = all(other.quota == self.quota for other in others)
         return f"In ResourceQuota {words.name(self.quota)}, raise {limits}." if is_one else ""
 
     def _before_and_after(self, cluster: ClusterView) -> tuple[ResourceQuota, ResourceQuota]:

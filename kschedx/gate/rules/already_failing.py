@@ -1,4 +1,4 @@
-"""The rule already-failing: a workload that lacks Ready pods now, and still would after the change."""
+"""The rule already-failing: a workload that lacks Ready pods before and after the change."""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -43,7 +43,9 @@ class AlreadyFailing(CheckRule):
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
         applied = context.applied
-        stuck = {own.target.shown for own in context.rollouts if own.result.outcome.stops}
+        stuck = {
+            rollout.target.shown for rollout in context.rollouts if rollout.result.outcome.stops
+        }
         failures: dict[ObjectName, str] = {}
         for target in () if applied.before.assumed_nodes else applied.targets:
             name, was = target.shown, target.before
@@ -53,7 +55,7 @@ class AlreadyFailing(CheckRule):
                 yield from self._successor(applied, target)
                 continue
             versions = () if applied.pods(target) else (was, target.item)
-            typos = [misspelled_selector(own, applied.world.cluster) for own in versions]
+            typos = [misspelled_selector(item, applied.world.cluster) for item in versions]
             if typos and all(typos):
                 yield Finding(self.code, name, f"{name} has no pods", typos[-1])
                 continue
@@ -69,11 +71,13 @@ class AlreadyFailing(CheckRule):
                 yield Finding(self.code, name, f"{name} is already failing", why, (_WAITS,))
 
     def _successor(self, applied: Applied, target: CheckTarget) -> Iterator[Finding]:
-        """Report a new workload that takes the place of a failing one, by its name or its images."""
+        """Report a new workload that takes the place of a failing one, by its name or images."""
         name, before = target.shown, applied.before
         namesakes = (before.get(kind, key_of(target.item)) for kind in ROLLED_OUT)
-        pruned = (own for own in applied.delivery.pruned if isinstance(own, Rollable))
-        alike = (own for own in pruned if _repositories(own) & _repositories(target.item))
+        pruned = (removed for removed in applied.delivery.pruned if isinstance(removed, Rollable))
+        alike = (
+            workload for workload in pruned if _repositories(workload) & _repositories(target.item)
+        )
         for old in filter(None, (*namesakes, *alike)):
             unready = applied.control_plane.initial_state(before).unready
             for live in unready.of(Owner.of(old)):
@@ -87,7 +91,7 @@ class AlreadyFailing(CheckRule):
 
 
 def _repositories(item: Object) -> set[str]:
-    return {split_image(own.image)[0] for own in template_of(item).spec.containers}
+    return {split_image(container.image)[0] for container in template_of(item).spec.containers}
 
 
 def _failure(applied: Applied, target: CheckTarget) -> str:

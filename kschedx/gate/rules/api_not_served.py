@@ -17,14 +17,14 @@ class ApiNotServed(CheckRule):
     description = "an [API version](refused-changes.md#api-versions) that is no longer served"
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
-        for own in (own for own in context.removed_versions if own.is_certain):
+        for removed in (version for version in context.removed_versions if version.is_certain):
             yield Finding(
                 self.code,
-                own.name,
-                f"the API server would refuse {own.name}",
-                own.why,
-                remedy=(f"Use {own.successor}." if own.successor else "Leave it out.")
+                removed.name,
+                f"the API server would refuse {removed.name}",
+                removed.why,
+                remedy=(f"Use {removed.successor}." if removed.successor else "Leave it out.")
                 + " If a chart asks for the cluster's versions, give helm template --api-versions.",
                 suspects=suspects.at("apiVersion"),
-                cause=(own.why,),
+                cause=(removed.why,),
             )

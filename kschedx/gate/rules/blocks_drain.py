@@ -64,7 +64,7 @@ class _Budget(Record):
 
 
 class BlocksDrain(CheckRule):
-    """Reports disruption budgets that never allow an eviction, or that block the drain of a node."""
+    """Reports disruption budgets that never allow an eviction, or that block a node's drain."""
 
     code = "blocks-drain"
     severity = Severity.WARNING
@@ -121,16 +121,19 @@ class BlocksDrain(CheckRule):
         for key, names in sorted(selected.items()):
             spec, budget = budgets[key].spec, ObjectName.of(budgets[key])
             if spec.max_unavailable is not None or isinstance(spec.min_available, str):
-                own = budget in in_manifests
+                is_in_manifests = budget in in_manifests
                 why = "allows no eviction while one of those pods exists, finished or not"
                 yield Finding(
                     self.code,
-                    budget if own else names[0],
+                    budget if is_in_manifests else names[0],
                     f"{budget} would block drains",
                     f"it also selects the pods of {few_names(sorted(map(str, names)))}",
                     (f"With {format_budget_limit(spec)}, it {why}.",),
-                    remedy="Select only the pods of the other workloads, or set minAvailable to a number.",
-                    suspects=at("spec.selector") if own else (),
+                    remedy=(
+                        "Select only the pods of the other workloads, "
+                        "or set minAvailable to a number."
+                    ),
+                    suspects=at("spec.selector") if is_in_manifests else (),
                     about=f"jobs {budget.name}",
                 )
 
@@ -163,7 +166,10 @@ class BlocksDrain(CheckRule):
             story.cause,
             story.sentences,
             (blocked[worst][0].message, *drains.run(worst).held_by, *lines),
-            remedy="Make room for the evicted pods on other nodes, or let the budget allow more evictions.",
+            remedy=(
+                "Make room for the evicted pods on other nodes, "
+                "or let the budget allow more evictions."
+            ),
             suspects=budget.suspects,
             about=f"nodes {budget.item.name}",
             amount=len(blocked),
@@ -227,7 +233,7 @@ class _Drains:
         self._applied = applied
         self._runs: dict[str, DrainRun] = {}
         self.stories: dict[str, Story] = {}
-        """For each node whose drain gets stuck, the explanation that `simulate-drain` would give."""
+        """For each node whose drain gets stuck, the explanation of `simulate-drain`."""
 
     def pods_over_allowance(self, budget: _Budget) -> Counter[str]:
         """Count the pods that the disruption budget covers on each node.

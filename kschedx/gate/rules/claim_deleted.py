@@ -54,7 +54,9 @@ class ClaimDeleted(CheckRule):
         self, item: StatefulSet, kept: range, policy: str, delivery: Delivery
     ) -> Iterator[Finding]:
         """Report the claims of the StatefulSet's pods, except for the ordinals that are kept."""
-        starts = tuple(f"{own.metadata.name}-{item.name}-" for own in item.claim_templates)
+        starts = tuple(
+            f"{template.metadata.name}-{item.name}-" for template in item.claim_templates
+        )
         claims = [
             claim
             for _, claim in sorted(delivery.before.all(PersistentVolumeClaim).items())
@@ -63,7 +65,7 @@ class ClaimDeleted(CheckRule):
             if int(number) in _ordinals(item) and int(number) not in kept
         ]
         if claims:
-            name, names = ObjectName.of(item), join_names([own.name for own in claims])
+            name, names = ObjectName.of(item), join_names([claim.name for claim in claims])
             yield Finding(
                 self.code,
                 name,
@@ -86,8 +88,8 @@ def _ordinals(item: StatefulSet) -> range:
 
 def _fate(claims: list[PersistentVolumeClaim], cluster: Snapshot) -> str:
     """Return a clause that says what becomes of the data."""
-    volumes = [cluster.get(PersistentVolume, own.spec.volume_name) for own in claims]
-    policies = {own and own.spec.persistent_volume_reclaim_policy for own in volumes}
+    volumes = [cluster.get(PersistentVolume, claim.spec.volume_name) for claim in claims]
+    policies = {volume and volume.spec.persistent_volume_reclaim_policy for volume in volumes}
     if "Delete" in policies and not cluster.assumed_nodes:
         return "the data would be deleted too"
     if policies == {"Retain"} and not cluster.assumed_nodes:

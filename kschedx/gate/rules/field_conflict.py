@@ -27,7 +27,12 @@ class FieldConflict(CheckRule):
                     self.code,
                     target.shown,
                     f"helm upgrade would fail with a conflict in {target.shown}",
-                    f"somebody else has set {join_names(fields)} since, such as an autoscaler or kubectl",
-                    remedy="Leave that out of the manifest, or overwrite it with --force-conflicts.",
+                    (
+                        f"somebody else has set {join_names(fields)} since, "
+                        "such as an autoscaler or kubectl"
+                    ),
+                    remedy=(
+                        "Leave that out of the manifest, or overwrite it with --force-conflicts."
+                    ),
                     suspects=suspects.at(*fields),
                 )

@@ -15,8 +15,8 @@ class ImmutableField(CheckRule):
     severity = Severity.ERROR
     summary = "A change that the API server would refuse"
     description = (
-        "a [change that the API server would reject](refused-changes.md), such as another selector, "
-        "a smaller claim or a Service that becomes headless"
+        "a [change that the API server would reject](refused-changes.md), "
+        "such as another selector, a smaller claim or a Service that becomes headless"
     )
 
     def find(self, context: CheckContext) -> Iterator[Finding]:

@@ -13,7 +13,10 @@ class NeverAdmitted(CheckRule):
     of_several = "would not be admitted by Kueue"
     severity = Severity.ERROR
     summary = "Workloads that their queue cannot admit"
-    description = "a workload whose [queue of Kueue](kueue.md) does not exist, or cannot admit it even when idle"
+    description = (
+        "a workload whose [queue of Kueue](kueue.md) does not exist, "
+        "or cannot admit it even when idle"
+    )
     scope = RuleScope.POD_CREATION
     stops_pods = True
 

@@ -23,8 +23,13 @@ class NeverStarts(CheckRule):
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
         for target in context.applied.targets:
-            containers = (c for own in templates_of(target.item) for c in containers_of(own.spec))
-            limits = {own.name: str(own.resources.limits.get(MEMORY)) for own in containers}
+            containers = (
+                c for template in templates_of(target.item) for c in containers_of(template.spec)
+            )
+            limits = {
+                container.name: str(container.resources.limits.get(MEMORY))
+                for container in containers
+            }
             for name, limit in limits.items():
                 if meant := meant_memory(limit):
                     yield Finding(

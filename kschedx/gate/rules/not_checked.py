@@ -52,10 +52,10 @@ class NotChecked(CheckRule):
             headline, fields = f"the API server may refuse {name}", suspects.of_invalid(refused)
             finding = self._shared_finding(name, refused.message, refused.field)
             yield replace(finding, headline=headline, suspects=fields)
-        for own in (own for own in context.removed_versions if not own.is_certain):
+        for removed in (version for version in context.removed_versions if not version.is_certain):
             yield replace(
-                self._shared_finding(own.name, own.why, "apiVersion"),
-                headline=f"the API server may refuse {own.name}",
+                self._shared_finding(removed.name, removed.why, "apiVersion"),
+                headline=f"the API server may refuse {removed.name}",
                 remedy="Name the cluster's release with --k8s-version.",
                 suspects=suspects.at("apiVersion"),
             )

@@ -48,14 +48,15 @@ class PodsNotCreated(CheckRule):
             for refusal in applied.refused.get(target.shown, ()):
                 pods = "" if target.is_bare_pod else "the pods of "
                 is_old = target.change == SAME  # a finding of --base must not hide that of a change
+                refuses = "still refuses" if is_old else "would refuse"
                 yield Finding(
                     self.code,
                     target.shown,
-                    f"the API server {'still refuses' if is_old else 'would refuse'} {pods}{target.shown}",
+                    f"the API server {refuses} {pods}{target.shown}",
                     refusal.message,
                     refusal.evidence,
                     suspects=suspects.of_refusal(refusal),
-                    about=f"{'still ' * is_old}{refusal.about}",
+                    about=f"still {refusal.about}" if is_old else refusal.about,
                     cause=(refusal.message,),
                 )
 

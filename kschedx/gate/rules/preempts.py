@@ -54,7 +54,10 @@ class Preempts(CheckRule):
                 self.code,
                 name,
                 f"{name} would evict {few_names(sorted(nodes))}",
-                f"its pods have a higher priority, and take the room on {few_names(sorted(set(nodes.values())))}",
+                (
+                    "its pods have a higher priority, "
+                    f"and take the room on {few_names(sorted(set(nodes.values())))}"
+                ),
                 (*notes, *_left_pending(applied, nodes.keys())),
                 tuple(f"{victim} on {node}" for victim, node in sorted(nodes.items())),
                 suspects=suspects.PRIORITY_CLASS,

@@ -66,7 +66,7 @@ class RolloutAtRisk(CheckRule):
             if target.rollable is None or not is_running or name in applied.refused:
                 continue
             found = plane.refusals.of(target.item, admission, target.owner)
-            if refusal := next((own for own in found if own.is_certain), None):
+            if refusal := next((certain for certain in found if certain.is_certain), None):
                 yield Finding(
                     self.code,
                     name,
@@ -101,5 +101,7 @@ class RolloutAtRisk(CheckRule):
                     remedy=remedy,
                     suspects=tuple(suspects.claim_name(key)),
                     # A finding of the base must not hide that of a change which starts a rollout.
-                    about=f"{'rollout with ' * (target.change == CHANGED)}volume of {key}",
+                    about=f"rollout with volume of {key}"
+                    if target.change == CHANGED
+                    else f"volume of {key}",
                 )

@@ -62,7 +62,7 @@ class CheckRule(ABC):
     leaves_unchecked: ClassVar[bool] = False
     """Whether a finding means that its object was not checked."""
     puts_at_risk: ClassVar[bool] = False
-    """Whether a finding means that a tool which waits for the workload may never see it complete."""
+    """Whether a finding means that a tool that waits for the workload may wait forever."""
 
     @abstractmethod
     def find(self, context: CheckContext) -> Iterator[Finding]:

@@ -27,7 +27,7 @@ def render_check(report: CheckReport) -> str:
 def _problem(problem: Problem) -> Markup:
     several = len(problem.objects) > 1
     rows = [(str(each.object), each.position, each.effect) for each in problem.objects[:_MAX_ROWS]]
-    own = dict.fromkeys(each.command for each in problem.objects if each.command)
+    distinct = dict.fromkeys(each.command for each in problem.objects if each.command)
     severity = tag("b", problem.severity.value, class_=tones.SEVERITIES[problem.severity])
     return section(
         problem.named,
@@ -37,7 +37,7 @@ def _problem(problem: Problem) -> Markup:
         tag("p", problem.paragraph) if problem.paragraph else "",
         bullets(problem.details),
         table("Objects", ["object", "place", "effect"], rows) if several else "",
-        commands(tuple(own), f"Copy the commands for {problem.named}"),
+        commands(tuple(distinct), f"Copy the commands for {problem.named}"),
         tag("p", problem.remedy) if problem.remedy else "",
         fix_list(problem.fixes) if problem.fixes else "",
     )

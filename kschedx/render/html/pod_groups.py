@@ -35,6 +35,6 @@ def render_queue(report: QueueReport) -> str:
 
 def _queue(queue: QueueRow) -> Markup:
     columns = ["resource", "deserves", "has", "requested", "at most"]
-    rows = [(name, *own.cells(name)) for name, own in queue.resources.items()]
+    rows = [(name, *resource.cells(name)) for name, resource in queue.resources.items()]
     name = f"Queue {queue.name}"
     return section(name, table(name, columns, rows, numbers=columns[1:]))

@@ -56,12 +56,12 @@ def _lanes(run: RolloutRun, *, legend: bool = True) -> Markup:
         if not any(entry.pod == pod for entry in events):
             pods.enter(pod, Period(node, (pod,), "running", pods.begin))
     # Of other workloads' pods the timeline does not say when they are Ready.
-    own = {entry.pod for entry in events if entry.event in _STARTED}.union(run.stuck)
+    involved = {entry.pod for entry in events if entry.event in _STARTED}.union(run.stuck)
     for entry in events:
         if entry.event == "deleted":
             pods.was_running(entry.pod, entry.node, entry.at_seconds)
         state = _STATES[entry.event]
-        if entry.event == "bound" and entry.pod not in own:
+        if entry.event == "bound" and entry.pod not in involved:
             state = "other"
         spell = Period(
             entry.node, (entry.pod,), state, entry.at_seconds, entry.until, entry.message

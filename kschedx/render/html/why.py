@@ -68,7 +68,10 @@ def _also_reported(report: WhyReport) -> Markup:
 
 
 def _workload(report: WhyReport) -> Markup:
-    """Render the steps and leads of the workload that was asked about. Its story is in the summary."""
+    """Render the steps and leads of the workload that was asked about.
+
+    Its story is in the summary.
+    """
     state, fixes = report.told_workload, report.creation_fixes
     if state is None:
         return Markup()

@@ -105,7 +105,7 @@ def _write_headline(page: Page, problem: Problem, headline: str) -> None:
 
 
 def _write_excerpt(page: Page, field: ManifestField, label: str, gutter: int, tone: str) -> None:
-    """Write the manifest line that has the faulty field, and underline the field with "^^^" and `label`."""
+    """Write the manifest line of the faulty field, underlined with "^^^" and `label`."""
 
     def write(text: str = "", style: str = "", number: int = 0) -> None:
         margin = Text.assemble((f"{number or '':>{gutter}} | ", "quiet"), (text, style))

@@ -79,7 +79,7 @@ def write_what_to_do(
 
 
 def _commands_do_part(fix: Fix) -> bool:
-    """Return whether the fix's commands are not enough, because the user must also edit a manifest."""
+    """Return whether the user must edit a manifest besides running the fix's commands."""
     return bool(fix.commands) and any(step.patch and not step.command for step in fix.steps)
 
 

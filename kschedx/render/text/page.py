@@ -303,7 +303,8 @@ def write_rows(
 ) -> None:
     """Write aligned rows. The last cell wraps, or moves below the others if they are too wide.
 
-    A newline in the last cell begins a new line. `right` has the numbers of the right-aligned columns. With `header`, the first row is dim.
+    A newline in the last cell begins a new line. `right` has the numbers of the right-aligned
+    columns. With `header`, the first row is dim.
     """
     rows = [[*map(page.short, row)] for row in rows]
     columns = ("\n".join(column).split("\n") for column in zip(*rows, strict=True))
@@ -334,7 +335,7 @@ def write_rows(
 
 
 def write_footer(page: Page, sentence: str, *, gap: bool = True) -> None:
-    """Write the dim last line of an answer: `sentence`, and a hint to use --details if it is off."""
+    """Write the dim last line of an answer: `sentence`, and a hint at --details if it is off."""
     if gap:
         page.gap()
     page.prose(sentence if page.style.details else f"{sentence} More: --details", style="quiet")

@@ -38,7 +38,7 @@ def render_queues(report: QueuesReport, style: Style) -> str:
 
 def _write_cluster_queues(page: Page, queues: Sequence[ClusterQueueRow]) -> None:
     """Write each ClusterQueue as a line, with one row for each quota below it."""
-    tables = [[_quota_row(own) for own in queue.quotas] for queue in queues]
+    tables = [[_quota_row(quota) for quota in queue.quotas] for queue in queues]
     cells = (_QUOTAS, *(row for rows in tables for row in rows))
     widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
     for queue, rows in zip(queues, tables, strict=True):
@@ -56,9 +56,9 @@ def _write_cluster_queues(page: Page, queues: Sequence[ClusterQueueRow]) -> None
             page.write_unwrapped("  ".join(aligned), style=style, indent=4)
 
 
-def _quota_row(own: FlavorQuota) -> tuple[str, ...]:
-    amounts = own.nominal, own.used, own.borrowed, own.free, own.at_most
-    return own.flavor, own.resource, *(show(own.resource, amount) for amount in amounts)
+def _quota_row(quota: FlavorQuota) -> tuple[str, ...]:
+    amounts = quota.nominal, quota.used, quota.borrowed, quota.free, quota.at_most
+    return quota.flavor, quota.resource, *(show(quota.resource, amount) for amount in amounts)
 
 
 def write_queue(page: Page, queue: QueueRow, *, indent: int) -> None:
@@ -87,6 +87,6 @@ def _name(queue: QueueRow) -> str:
 
 def _amounts(queue: QueueRow) -> tuple[str, ...]:
     """Return the table cells for a queue's resources. Each cell has one line per resource."""
-    lines = [(name, *own.cells(name)) for name, own in queue.resources.items()]
+    lines = [(name, *resource.cells(name)) for name, resource in queue.resources.items()]
     columns = zip(*lines, strict=True) if lines else [("-",), *[("",)] * len(_AMOUNTS)]
     return tuple("\n".join(column) for column in columns)

@@ -82,7 +82,10 @@ def _render(report: WhyReport, style: Style, report_count: int) -> str:
 
 
 def _write_workloads(page: Page, report: WhyReport, *, has_hint: bool) -> bool:
-    """Write what concerns workloads themselves. Return whether the page ends with the hint to use --fix."""
+    """Write what concerns workloads themselves.
+
+    Return whether the page ends with the hint to use --fix.
+    """
     state, fixes, details = report.told_workload, report.creation_fixes, page.style.details
     for each in report.faulty if details else ():
         page.heading(workload_headline(each))

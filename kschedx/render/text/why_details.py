@@ -93,13 +93,13 @@ def _write_groups(page: Page, scale_up: ScaleUp, count: int) -> None:
     shown = scale_up.answers[:count]
     if shown:
         columns = [scale_up.groups, "why not"]
-        helps = any(own.remedy for own in shown)
+        helps = any(answer.remedy for answer in shown)
         wide = table([*columns, "what would help"] if helps else columns)
         narrow = table(columns)
-        for own in shown:
-            wide.add_row(own.name, own.reason, *([own.remedy] if helps else []))
-            remedy = f"would help: {own.remedy}" if own.remedy else ""
-            narrow.add_row(own.name, "\n".join(filter(None, (own.reason, remedy))))
+        for group in shown:
+            wide.add_row(group.name, group.reason, *([group.remedy] if helps else []))
+            remedy = f"would help: {group.remedy}" if group.remedy else ""
+            narrow.add_row(group.name, "\n".join(filter(None, (group.reason, remedy))))
         page.write(wide if page.fits(wide, indent=2) else narrow, indent=2)
     more = len(scale_up.answers) - len(shown)
     if more:

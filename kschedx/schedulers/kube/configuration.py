@@ -172,7 +172,7 @@ For a plugin that is not listed here, upstream accepts any arguments.
 
 
 def unknown_fields(configuration: Mapping[str, Any]) -> Iterator[tuple[str, Sequence[str]]]:
-    """Yield the path of each unknown field in order, with the valid names that are similar to it."""
+    """Yield the path of each unknown field in order, with the similar valid names."""
     return _unknown(configuration, _CONFIGURATION, "")
 
 
@@ -207,7 +207,7 @@ def _plugin_set(value: object, place: str) -> PluginSet:
         enabled.append((as_name(plugin.get("name"), where), weight))
     where = f"{place}.disabled"
     disabled = (
-        as_name(own.get("name"), where) for own, _ in mappings_in(item.get("disabled"), where)
+        as_name(entry.get("name"), where) for entry, _ in mappings_in(item.get("disabled"), where)
     )
     return PluginSet(tuple(enabled), tuple(disabled))
 
@@ -223,12 +223,12 @@ def _profile(item: Mapping[str, Any], place: str, percentage: int | None) -> Pro
         if name in args:
             raise UnreadableError(f"{where}: plugin {name} is configured twice")
         args[name] = as_mapping(plugin.get("args"), f"{where}.args")
-    own = _integer(item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore")
+    of_profile = _integer(item.get("percentageOfNodesToScore"), f"{place}.percentageOfNodesToScore")
     return ProfileSpec(
         scheduler_name=item.get("schedulerName") or DEFAULT_SCHEDULER,
         points=points,
         args=args,
-        percentage_of_nodes_to_score=percentage if own is None else own,
+        percentage_of_nodes_to_score=percentage if of_profile is None else of_profile,
     )
 
 

@@ -65,7 +65,7 @@ class _State(Record):
 
 
 class _OwnNode(Record):
-    """The inputs of the decision for a pod that can use only one node, such as a DaemonSet's pod."""
+    """The inputs of the decision for a pod that has only one node, such as a DaemonSet's pod."""
 
     name: str
     view: NodeView | None
@@ -133,7 +133,10 @@ class _Rejections:
     """
 
     def __init__(self, filters: Filters, cluster: ClusterView, prepare: _Prepare | None) -> None:
-        """`filters` were prepared for `cluster`. Raises CycleError if the scheduling cycle fails."""
+        """`filters` were prepared for `cluster`.
+
+        Raises CycleError if the scheduling cycle fails.
+        """
         self.filters = filters
         self._prepare = prepare
         """Prepares the filters again; set only if their state holds the nodes' pods."""
@@ -141,7 +144,7 @@ class _Rejections:
         self.nodes: Sequence[NodeView] = ()
         self.fits: set[str] = set()
         self.not_checked: set[str] = set()
-        """Names of the nodes that no filter rejects, but where some filter could not be evaluated."""
+        """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
         self._by_node: dict[str, _Rejection] = {}
         self._by_view: dict[Hashable, _Rejection] = {}
         """Cached filter results by NodeView, together with its nominated pods if it has any.
@@ -389,14 +392,14 @@ class DecisionCache(Decisions):
         Every victim that stops wakes all such pods, and a DaemonSet can have one on each node.
         """
         self.node_evaluations += len(cluster.nodes)
-        own = _OwnNode.of(pod.pod.status.nominated_node_name, cluster)
+        nominated = _OwnNode.of(pod.pod.status.nominated_node_name, cluster)
         is_local = shape.topology_keys == frozenset()
-        if is_local and shape.waits_on == own:
+        if is_local and shape.waits_on == nominated:
             return shape.decision
         attempt = self.scheduler.attempt(pod, cluster, every_rule=False)
         waits = attempt.preemption is not None and not attempt.preemption.eligible
-        is_tied = attempt.narrowed_to == frozenset({own.name})
-        shape.waits_on = own if waits and is_local and is_tied else None
+        is_tied = attempt.narrowed_to == frozenset({nominated.name})
+        shape.waits_on = nominated if waits and is_local and is_tied else None
         return decision_of(attempt)
 
     def _update_rejections(

@@ -77,7 +77,7 @@ class DryRunBudgets:
 
     def __init__(self, budgets: Iterable[PodDisruptionBudget], release: Release) -> None:
         self.first_violation_only = release.since(37)
-        """Whether a victim stops counting against further PodDisruptionBudgets once it violates one.
+        """Whether a victim stops counting against further PodDisruptionBudgets after one.
 
         This matters only for a pod that several budgets cover. It is true from Kubernetes 1.37 on.
         """
@@ -245,8 +245,9 @@ def preempt(
     """Run a preemption dry run on every node where eviction could help, and pick the best.
 
     `outcomes` holds the filter outcome of each node; a missing one counts as UNRESOLVABLE. `make`
-    is the function that does a dry run. Unless `with_ties` is set, nodes that cannot beat an earlier
-    one are skipped. Of the result, only the first of the best nodes is then sure to be the same.
+    is the function that does a dry run. Unless `with_ties` is set, nodes that cannot beat an
+    earlier one are skipped. Of the result, only the first of the best nodes is then sure to be the
+    same.
     """
     pod = filters.pod
     profile = filters.profile

@@ -132,7 +132,7 @@ class Profile(Record):
         return tuple(name for name, at in self.unknown.items() if not at.isdisjoint(points))
 
     def reads(self, pod: PodView) -> Reads:
-        """Return whether the profile's plugins read the whole pod, or only its namespace and `spec`.
+        """Return whether the profile's plugins read the whole pod, or just namespace and `spec`.
 
         In the second case, pods with equal specs can share cached results.
         """
@@ -239,7 +239,10 @@ def _unmodelled_plugins(
     enabled = [name for part in (multi_point, *points.values()) for name, _ in part.enabled]
     names = [name for name in enabled if name not in _BY_NAME and name not in _WITHOUT_VERDICT]
     # It may implement every point: under MultiPoint it counts unless a point disables it.
-    runs = {point: _expand(own, multi_point, frozenset(names)) for point, own in points.items()}
+    runs = {
+        point: _expand(plugin_set, multi_point, frozenset(names))
+        for point, plugin_set in points.items()
+    }
     return {name: frozenset(point for point in points if name in runs[point]) for name in names}
 
 
@@ -251,8 +254,8 @@ def _with_ignored(spec: ProfileSpec, extenders: Sequence[Extender]) -> ProfileSp
     ignored = [name for extender in extenders for name in extender.ignored_resources]
     if not ignored:
         return spec
-    own = spec.args.get(FIT, {})
-    args = {**own, "ignoredResources": [*(own.get("ignoredResources") or ()), *ignored]}
+    fit_args = spec.args.get(FIT, {})
+    args = {**fit_args, "ignoredResources": [*(fit_args.get("ignoredResources") or ()), *ignored]}
     return replace(spec, args={**spec.args, FIT: args})
 
 

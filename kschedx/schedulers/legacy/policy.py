@@ -245,14 +245,14 @@ def _priorities(written: Sequence[PriorityPolicy] | None, hard_weight: int) -> P
             entry.name: entry.priority for entry in (*DEFAULT_PRIORITIES, *OPTIONAL_PRIORITIES)
         }
         chosen = {}
-        for index, own in enumerate(written):
-            if own.weight <= 0:
-                raise UnreadableError(f"priority {own.name}: the weight must be above 0")
-            _check_name(own.name, f"priorities[{index}]")
-            if own.argument is None and own.name not in registered:
-                raise _unknown("priority", own.name, registered)
-            priority = _rule_with_argument(own) if own.argument else registered[own.name]
-            chosen[own.name] = WeightedPriority(own.name, priority, own.weight)
+        for index, stated in enumerate(written):
+            if stated.weight <= 0:
+                raise UnreadableError(f"priority {stated.name}: the weight must be above 0")
+            _check_name(stated.name, f"priorities[{index}]")
+            if stated.argument is None and stated.name not in registered:
+                raise _unknown("priority", stated.name, registered)
+            priority = _rule_with_argument(stated) if stated.argument else registered[stated.name]
+            chosen[stated.name] = WeightedPriority(stated.name, priority, stated.weight)
     if sum(entry.weight for entry in chosen.values()) > MAX_INT64 // MAX_PRIORITY:
         raise UnreadableError("priorities: the weights are too large")
     affinity = chosen.get(InterPodAffinity.name)

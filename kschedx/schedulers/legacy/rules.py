@@ -46,7 +46,7 @@ class PredicateRules(PluginRules):
         predicates = policy.predicates
         prepared = ((predicate, predicate.prepare(pod, cluster)) for predicate in predicates)
         self._use(
-            ((predicate, own.state) for predicate, own in prepared if not own.skip),
+            ((predicate, ready.state) for predicate, ready in prepared if not ready.skip),
             adjusting=[predicate.name for predicate in predicates],
         )
         self.configured = tuple(predicate.name for predicate in predicates)

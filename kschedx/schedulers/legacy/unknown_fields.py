@@ -47,7 +47,7 @@ def unknown_fields(pod: Pod) -> Iterator[str]:
         ("podAntiAffinity", affinity.pod_anti_affinity if affinity is not None else None),
     ):
         if terms is not None:
-            every = (*terms.required, *(own.pod_affinity_term for own in terms.preferred))
+            every = (*terms.required, *(weighted.pod_affinity_term for weighted in terms.preferred))
             for path, is_set_in in _OF_TERM.items():
                 if any(map(is_set_in, every)):
                     yield f"spec.affinity.{side}[].{path}"

@@ -33,7 +33,7 @@ class PairCounts(Record, Generic[K]):
     base: Mapping[tuple[K, K], Sequence[Match[K]]]
     keys: tuple[K, ...]
     changes: Mapping[tuple[K, K], int] = field(default_factory=dict)
-    """How many matches each topology domain has gained or lost since the original counts, `base`."""
+    """How many matches each domain has gained or lost since the original counts, `base`."""
     removed_pods: frozenset[str] = frozenset()
     """Keys of the pods that were in the original counts, `base`, but have since been removed."""
     added: tuple[Match[K], ...] = ()

@@ -60,7 +60,7 @@ class SortedPods(dict[str, QueuedPod]):
         return None
 
     def take_while(self, rejected_by: Rejects) -> list[tuple[QueuedPod, frozenset[str]]]:
-        """Remove the pods at the front of the queue that would fail to schedule, except the last one.
+        """Remove the pods at the front of the queue that would not schedule, except the last one.
 
         For example, if the first three pods would fail and the fourth would not, two are removed.
         `rejected_by` returns the plugins that reject a pod. Returns the removed entries, each with

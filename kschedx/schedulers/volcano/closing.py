@@ -56,7 +56,8 @@ def close(session: Session) -> Closing:
     reasons = ReasonCache()
     for job in session.jobs.values():
         errors = {
-            uid: own.text(reasons) for uid, own in session.fit_errors.get(job.key, {}).items()
+            uid: fit_errors.text(reasons)
+            for uid, fit_errors in session.fit_errors.get(job.key, {}).items()
         }
         text = messages[job.key] = _fit_error(job, errors)
         condition = _gang_condition(job, text) if gang and job.tasks else None
@@ -144,7 +145,7 @@ def _gang_condition(job: JobInfo, text: str) -> PodGroupCondition | None:
 def _group_status(job: JobInfo, condition: PodGroupCondition | None) -> PodGroupStatus:
     conditions = list(without_times(job.group.status).conditions)
     if condition is not None:
-        places = [n for n, own in enumerate(conditions) if own.type == condition.type]
+        places = [n for n, existing in enumerate(conditions) if existing.type == condition.type]
         if places:
             conditions[places[0]] = condition
         else:
@@ -172,7 +173,12 @@ def _phase(job: JobInfo, *, unschedulable: bool) -> str:
 def without_times(status: PodGroupStatus) -> PodGroupStatus:
     """Return a PodGroup status without timestamps, which do not count as a change."""
     conditions = tuple(
-        PodGroupCondition(type=own.type, status=own.status, reason=own.reason, message=own.message)
-        for own in status.conditions
+        PodGroupCondition(
+            type=condition.type,
+            status=condition.status,
+            reason=condition.reason,
+            message=condition.message,
+        )
+        for condition in status.conditions
     )
     return replace(status, conditions=conditions)

@@ -50,7 +50,8 @@ def _queue_state(
         state=queue.status.state,
         reclaimable=spec.reclaimable,
         parent=spec.parent,
-        capability={name: amount(name, own) for name, own in spec.capability.items()} or None,
+        capability={name: amount(name, quantity) for name, quantity in spec.capability.items()}
+        or None,
         guarantee=Resources.of(spec.guarantee.resource).amounts(),
     )
     if account is None:
@@ -97,12 +98,12 @@ def batch_of(session: Session, closing: Closing, queues: dict[str, QueueState]) 
             not_admitted=(missing,),
         )
     phases: dict[str, Counter[str]] = {name: Counter() for name in queues}
-    for own in groups.values():
-        if own.queue in phases:
-            phases[own.queue][own.phase] += 1
+    for pod_group in groups.values():
+        if pod_group.queue in phases:
+            phases[pod_group.queue][pod_group.phase] += 1
     by_groups = tuple(_unmodelled_features(session))
     return Batch(
-        queues={name: replace(own, phases=dict(phases[name])) for name, own in queues.items()},
+        queues={name: replace(queue, phases=dict(phases[name])) for name, queue in queues.items()},
         groups=groups,
         binds=dict(session.binds),
         evictions=tuple(
@@ -198,8 +199,8 @@ def _causes(task: Task, status: TaskStatus, job: JobInfo, session: Session) -> I
     if task.status in (TaskStatus.SUCCEEDED, TaskStatus.FAILED, TaskStatus.RELEASING):
         return
     placed = sum(
-        own.status in HOLDING or own.status is TaskStatus.PIPELINED or own.last is not None
-        for own in job.tasks.values()
+        member.status in HOLDING or member.status is TaskStatus.PIPELINED or member.last is not None
+        for member in job.tasks.values()
     )
     failed = [job.tasks[uid].key for uid in session.fit_errors.get(job.key, ())]
     held = session.held_back.get(task.uid)

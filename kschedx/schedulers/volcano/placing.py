@@ -54,8 +54,8 @@ class NodeSearch:
     def best_idle_node(self, task: Task) -> NodeInfo | None:
         """Return the best node whose idle resources fit the task, scoring only changed nodes.
 
-        The result is that of `find_nodes`, `nodes_with_idle_resources` and `best_node`. Returns None
-        if there is no such node, or if a node's results depend on other nodes.
+        The result is that of `find_nodes`, `nodes_with_idle_resources` and `best_node`. Returns
+        None if there is no such node, or if a node's results depend on other nodes.
         """
         session = self._session
         filtering, scoring = session.shape("predicate", task), session.shape("node_order", task)

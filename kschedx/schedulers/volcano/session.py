@@ -63,7 +63,7 @@ class Session(SessionState):
         self.refused: dict[str, Cause] = {}
         """The reason why a job was not enqueued, by job key."""
         self.held_back: dict[str, Cause] = {}
-        """The reason why a task's queue refused it resources, such as a used-up share, by task UID."""
+        """Why a task's queue refused it resources, such as a used-up share, by task UID."""
         self.overused_queues: set[str] = set()
         """Names of the queues that the allocate action skipped because they were overused."""
         self.ties: dict[str, tuple[str, ...]] = {}
@@ -95,7 +95,10 @@ class Session(SessionState):
                     if on and registers(plugin, name):
                         callbacks[name][-1].append(getattr(plugin, name))
         self._tiers = callbacks
-        self._all = {name: [own for t in tiers for own in t] for name, tiers in callbacks.items()}
+        self._all = {
+            name: [plugin_option for t in tiers for plugin_option in t]
+            for name, tiers in callbacks.items()
+        }
 
     @property
     def by_chance(self) -> bool:
@@ -103,7 +106,7 @@ class Session(SessionState):
         return self.found_victims or bool(self.ties)
 
     def plugin(self, name: str) -> VolcanoPlugin | None:
-        return next((own for tier in self.tiers for own in tier if own.name == name), None)
+        return next((plugin for tier in self.tiers for plugin in tier if plugin.name == name), None)
 
     # Order
 
@@ -253,10 +256,10 @@ class Session(SessionState):
         alone = partial(self.node_score, task)
         shape = self.shape("node_order", task)
         if shape is None:
-            own: Mapping[str, float] = {node.name: alone(node) for node in nodes}
+            node_scores: Mapping[str, float] = {node.name: alone(node) for node in nodes}
         else:
-            own = self.cache.of_each_node(("node_order", shape), alone)
-        scores = {node.name: own[node.name] for node in nodes}
+            node_scores = self.cache.of_each_node(("node_order", shape), alone)
+        scores = {node.name: node_scores[node.name] for node in nodes}
         for ask in self._all["batch_node_order"]:
             compared = ask(task, nodes)
             if compared:

@@ -53,7 +53,7 @@ class Statement:
     def __init__(self, session: Session) -> None:
         self.session = session
         self._steps: list[tuple[TaskStatus, Task, str, Task | None]] = []
-        """Each step as (the task's new status, task, reason of an eviction, task that it is for)."""
+        """Each step as (new status, task, reason of an eviction, task that it is for)."""
 
     def evict(self, task: Task, reason: str, for_task: Task | None = None) -> None:
         set_status(self.session, task, TaskStatus.RELEASING)

@@ -33,33 +33,41 @@ def victims_for(session: Session, job: JobInfo) -> Iterator[BatchVictim]:
     Only nodes on which that pod could run are searched. If a rule protects a pod from eviction, the
     pod is yielded with that rule. `session` must not have run any action yet.
     """
-    task = next((own for own in job.pending() if not own.gated and not own.best_effort), None)
+    task = next(
+        (member for member in job.pending() if not member.gated and not member.best_effort), None
+    )
     if task is None or session.pre_predicate(task) is not None:
         return
     refused = session.preemptive(session.queues[job.queue], task) is not None
     for node in session.nodes.values():
         if unresolvable(session.predicate(task, node)):
             continue
-        others = [own for own in node.tasks.values() if own.job is not None and own.job is not job]
-        others = [own for own in others if own.status in EVICTABLE]
+        others = [
+            placed
+            for placed in node.tasks.values()
+            if placed.job is not None and placed.job is not job
+        ]
+        others = [placed for placed in others if placed.status in EVICTABLE]
         for action, callback, pool in (
             (preempt.REASON, "preemptable", [t for t in others if _queue(t) == job.queue]),
             (reclaim.REASON, "reclaimable", [t for t in others if _queue(t) != job.queue]),
         ):
             if f"{GANG}{action}" in session.configuration.actions:
                 continue  # It is not replayed, so nothing is known of these pods.
-            candidates = [own for own in pool if _may_evict(session, task, own, action)]
-            chosen = {own.uid for own in session.victims(callback, task, candidates)}
-            for own in pool:
+            candidates = [
+                candidate for candidate in pool if _may_evict(session, task, candidate, action)
+            ]
+            chosen = {victim.uid for victim in session.victims(callback, task, candidates)}
+            for held in pool:
                 causes: tuple[Cause, ...] = ()
                 if action not in session.configuration.actions:
                     causes = (ActionNotConfigured(action),)
-                elif action == reclaim.REASON and refused and own in candidates:
+                elif action == reclaim.REASON and refused and held in candidates:
                     causes = (NoRoomForQueue(job.queue),)
-                elif own.uid not in chosen:
-                    causes = (_protection(session, task, own, action, candidates),)
-                assert own.job is not None
-                yield BatchVictim(own.key, node.name, own.job.key, own.job.queue, action, causes)
+                elif held.uid not in chosen:
+                    causes = (_protection(session, task, held, action, candidates),)
+                assert held.job is not None
+                yield BatchVictim(held.key, node.name, held.job.key, held.job.queue, action, causes)
 
 
 def _queue(task: Task) -> str:
@@ -101,7 +109,7 @@ def _protection(
 def _victim_plugins(session: Session, callback: str) -> Iterator[VolcanoPlugin]:
     """Yield the plugins that have this callback enabled, in the configured order."""
     switch = SWITCHES[callback]
-    for plugin in (own for tier in session.tiers for own in tier):
+    for plugin in (entry for tier in session.tiers for entry in tier):
         option = session.configuration.plugin(plugin.name)
         on = option is not None and (switch is None or option.enabled(switch))
         if on and registers(plugin, callback):

@@ -38,10 +38,10 @@ class SessionCluster(ClusterView):
         self._list_nodes()
 
     def _list_nodes(self) -> None:
-        own = self.__dict__
-        own["affinity_nodes"] = tuple(self.nodes[name] for name in self._affinity)
-        own["required_anti_affinity_nodes"] = tuple(self.nodes[name] for name in self._anti)
-        own.pop("required_anti_affinities", None)
+        attributes = self.__dict__
+        attributes["affinity_nodes"] = tuple(self.nodes[name] for name in self._affinity)
+        attributes["required_anti_affinity_nodes"] = tuple(self.nodes[name] for name in self._anti)
+        attributes.pop("required_anti_affinities", None)
 
     def place(self, pod: PodView, node: str) -> None:
         self._change(self.nodes[node].with_pod(pod), pod)
@@ -165,8 +165,17 @@ class SessionState:
     def _read_groups(self) -> None:
         snapshot = self.cluster.snapshot
         classes = snapshot.all(PriorityClass)
-        values = SYSTEM_PRIORITIES | {name: own.value for name, own in classes.items()}
-        default = next((own.value for own in classes.values() if own.global_default), 0)
+        values = SYSTEM_PRIORITIES | {
+            name: priority_class.value for name, priority_class in classes.items()
+        }
+        default = next(
+            (
+                priority_class.value
+                for priority_class in classes.values()
+                if priority_class.global_default
+            ),
+            0,
+        )
         for key, group in snapshot.all(PodGroup).items():
             queue = group.spec.queue or DEFAULT_QUEUE
             if queue not in self.queues:

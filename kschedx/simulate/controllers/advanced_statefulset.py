@@ -65,7 +65,7 @@ class _Sync(StatefulSetSync):
 
 
 class AdvancedStatefulSetController(StatefulSetController):
-    """Creates the numbered pods of OpenKruise's StatefulSet, and updates them, if possible in place."""
+    """Creates and updates the numbered pods of OpenKruise's StatefulSet, if possible in place."""
 
     sync_type: ClassVar[type[StatefulSetSync]] = _Sync
 

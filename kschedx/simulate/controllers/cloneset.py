@@ -78,7 +78,9 @@ def plan_of(item: CloneSet, pods: Sequence[CountedPod]) -> CloneSetPlan:
     # A condemned pod that the limit does not cover gets its replacement first.
     replaced_first = min(max(unavailable + condemned - limits.max_unavailable, 0), condemned)
     surge = min(limits.max_surge, max(replaced_first, update))
-    surge_old = max(replaced_first - (condemned - condemned_old), 0) * (replaced_first >= update)
+    surge_old = (
+        max(replaced_first - (condemned - condemned_old), 0) if replaced_first >= update else 0
+    )
     wanted, wanted_old = replicas + surge, partition + min(surge, surge_old)
     missing = max(wanted - len(present), 0)
     stated = item.spec.scale_strategy.max_unavailable
@@ -237,7 +239,10 @@ class CloneSetController(RevisionController[CloneSet]):
         )
         if names:
             why += "; its claims go with it"
-            self.warning = "OpenKruise deletes a pod's claims with it, so each new pod starts with empty volumes."
+            self.warning = (
+                "OpenKruise deletes a pod's claims with it, "
+                "so each new pod starts with empty volumes."
+            )
             world.set_objects(
                 replace(
                     claim, metadata=replace(claim.metadata, deletion_timestamp=world.timestamp())
@@ -322,18 +327,24 @@ class CloneSetController(RevisionController[CloneSet]):
 
 
 def _node_ranks(world: World, keys: list[str], pods: Counter[str]) -> dict[str, tuple[float, int]]:
-    """Rank nodes by their `pods`: first the fullest node of the fullest domain of the spread `keys`.
+    """Rank nodes by `pods`: first the fullest one in the fullest domain of the spread `keys`.
 
     Upstream: NewSameNodeRanker and NewSpreadConstraintsRanker.
     """
-    labels = {name: own.labels if (own := world.cluster.nodes.get(name)) else {} for name in pods}
-    domains = {name: tuple((k, own[k]) for k in keys if k in own) for name, own in labels.items()}
+    labels = {name: view.labels if (view := world.cluster.nodes.get(name)) else {} for name in pods}
+    domains = {
+        name: tuple((k, node_labels[k]) for k in keys if k in node_labels)
+        for name, node_labels in labels.items()
+    }
     sizes = Counter(domain for name in pods.elements() for domain in domains[name])
     counts = Counter(key for key, _ in sizes)
     most = {domains[name]: count for name, count in reversed(pods.most_common())}
     return {
-        name: (-sum(sizes[one] * log(counts[one[0]] + 2) for one in own), most[own] - pods[name])
-        for name, own in domains.items()
+        name: (
+            -sum(sizes[one] * log(counts[one[0]] + 2) for one in node_domains),
+            most[node_domains] - pods[name],
+        )
+        for name, node_domains in domains.items()
     }
 
 

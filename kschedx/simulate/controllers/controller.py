@@ -48,7 +48,7 @@ class Controller(ABC, Generic[W]):
     Empty unless the simulation assumes behaviour that Kubernetes does not guarantee.
     """
     warning: str = ""
-    """A sentence for reports on a side effect of what the controller has done, such as lost data."""
+    """A sentence for reports on a side effect of the controller's actions, such as lost data."""
 
     def __init__(self, world: World, owner: Owner) -> None:
         self.world = world
@@ -96,7 +96,8 @@ class Controller(ABC, Generic[W]):
     def outside_wait(self) -> OutsideWait | None:
         """Return what the controller waits for in the snapshot, such as a hook; None if nothing.
 
-        Something that is not simulated ends such a wait. `World.keeps_waiting` says whether it lasts.
+        Something that is not simulated ends such a wait. `World.keeps_waiting` says whether it
+        lasts.
         """
         return None
 
@@ -116,7 +117,7 @@ class Controller(ABC, Generic[W]):
         return ""
 
     def stated_assumptions(self) -> Iterable[str]:
-        """Return assumptions that every answer shows, as clauses that follow "This assumes that"."""
+        """Return assumptions that every answer shows, as clauses after "This assumes that"."""
         return ()
 
     def risk_when_stuck(self) -> str:
@@ -145,7 +146,7 @@ class Controller(ABC, Generic[W]):
 
     @property
     def written_from_source(self) -> tuple[str, ...]:
-        """The features in use that were not compared with the real controller, although the rest was."""
+        """Features in use that, unlike the rest, were not compared with the real controller."""
         return ()
 
     @property

@@ -341,8 +341,8 @@ class DaemonSetController(RevisionController[DaemonSet]):
     def initial_revisions(self, item: DaemonSet) -> Revisions:
         """Return the DaemonSet's revisions as the snapshot shows them.
 
-        New pods get the revision of the newest ControllerRevision. If there is no ControllerRevision,
-        they get the revision that most existing pods have.
+        New pods get the revision of the newest ControllerRevision. If there is no
+        ControllerRevision, they get the revision that most existing pods have.
         """
         history = self.history()
         templates = {

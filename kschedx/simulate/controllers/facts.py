@@ -23,7 +23,7 @@ class StrategyStep(Record):
 
 
 class OutsideWait(Record):
-    """Something outside the simulation that a controller waits for in the snapshot, such as a hook."""
+    """Something outside the simulation that a controller now waits for, such as a hook."""
 
     cause: str
     """A clause that says who waits for what."""

@@ -62,14 +62,17 @@ def hook_wait(world: World, owner: Owner) -> OutsideWait | None:
     return OutsideWait(
         f"{few_names(names)} {waits} {hooks} hook",
         f"the {hooks} hook has passed",
-        f"Wait for the controller that handles the {hooks} hook, or find out why it does not release {few_names(names)}.",
+        (
+            f"Wait for the controller that handles the {hooks} hook, "
+            f"or find out why it does not release {few_names(names)}."
+        ),
     )
 
 
 def _hooks_of(world: World, owner: Owner | None) -> frozenset[str]:
     item = world.store.workloads.get(owner) if owner else None
-    own = item.spec.lifecycle if isinstance(item, CloneSet | AdvancedStatefulSet) else None
-    return (own or Lifecycle()).hooks
+    lifecycle = item.spec.lifecycle if isinstance(item, CloneSet | AdvancedStatefulSet) else None
+    return (lifecycle or Lifecycle()).hooks
 
 
 def _awaited_hook(world: World, live: LivePod) -> str:
@@ -90,7 +93,7 @@ _REFUSED: Final = "InPlaceOnly forbids recreating a pod whose revision cannot be
 def needs_recreation(
     world: World, live: LivePod, policy: str, revisions: Revisions, revision: str
 ) -> bool:
-    """Update an outdated pod of this revision in place if possible; else return whether it must go."""
+    """Update this revision's outdated pod in place if possible, or return whether it must go."""
     if policy not in IN_PLACE:
         return True
     old, new = revisions.templates.get(revision), revisions.templates[revisions.update]
@@ -118,7 +121,7 @@ def needs_recreation(
 
 
 def assumptions_of(world: World, item: Workload) -> Iterator[str]:
-    """Yield what is assumed about OpenKruise's settings, if they matter to the workload's change."""
+    """Yield what is assumed about OpenKruise's settings, if they matter to the change."""
     if _hooks_of(world, owner := Owner.of(item)) and not world.keeps_waiting:
         names, hooks = _waiting(world, owner)
         waits = agree(len(names), "is waiting", "are waiting")

@@ -95,16 +95,16 @@ def _with_exclusive_topology(pod: Pod, key: str, value: str | None) -> Pod:
         term = PodAffinityTerm(label_selector=LabelSelector({}, tests), topology_key=key)
         return replace(rules, required=(*rules.required, term))
 
-    own, affinity = (pod.labels[GROUP_KEY_LABEL],), pod.spec.affinity or Affinity()
+    group_key, affinity = (pod.labels[GROUP_KEY_LABEL],), pod.spec.affinity or Affinity()
     affinity = replace(
         affinity,
         pod_affinity=with_term(
-            affinity.pod_affinity, LabelSelectorRequirement(GROUP_KEY_LABEL, "In", own)
+            affinity.pod_affinity, LabelSelectorRequirement(GROUP_KEY_LABEL, "In", group_key)
         ),
         pod_anti_affinity=with_term(
             affinity.pod_anti_affinity,
             LabelSelectorRequirement(GROUP_KEY_LABEL, "Exists"),
-            LabelSelectorRequirement(GROUP_KEY_LABEL, "NotIn", own),
+            LabelSelectorRequirement(GROUP_KEY_LABEL, "NotIn", group_key),
         ),
     )
     return pod.with_spec(affinity=affinity)
@@ -136,7 +136,11 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         old = sum(revision != self._update for revision in seen)
         self._partition = max(old, first.partition) if leaders is None else leaders.partition
         alike = {n: g for n, g in groups.items() if len({*map(self._revision, g.values())}) == 1}
-        self._workers = {n: (own[0].uid, own.keys() - {0}) for n, own in alike.items() if 0 in own}
+        self._workers = {
+            n: (members[0].uid, members.keys() - {0})
+            for n, members in alike.items()
+            if 0 in members
+        }
         """For each group, the uid of the leader that has workers, and their positions."""
         self._may_create = 0
         pods = world.initial.store.pods_of(owner)
@@ -176,7 +180,9 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         if before != (self._count, self._partition, self._update):
             world.dirty[self.owner] = None
         groups = self._groups()
-        existing = sum(min(len(own), item.size) for n, own in groups.items() if n < self._count)
+        existing = sum(
+            min(len(members), item.size) for n, members in groups.items() if n < self._count
+        )
         missing = self._count * item.size - existing
         self._may_create = world.cap_pods_to_create(self.owner, existing, missing)
         for index, group in sorted(groups.items()):
@@ -191,9 +197,13 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         return range(min(self._count, most))
 
     def _record_revision(self, item: LeaderWorkerSet) -> bool:
-        """Make the present templates the revision of updated pods; return whether that changes it."""
+        """Make the present templates the revision of updated pods; return whether it changes."""
         templates, known = (item.template_at(0), item.template_at(1)), self._versions.items()
-        same = (key for key, own in known if (own.template_at(0), own.template_at(1)) == templates)
+        same = (
+            key
+            for key, version in known
+            if (version.template_at(0), version.template_at(1)) == templates
+        )
         before, found = self._update, next(same, None)
         self._update = "".join(map(template_hash, templates)) if found is None else found
         self._versions[self._update] = item
@@ -228,8 +238,8 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             return GroupState()
         revision = self._revision(group[0])
         size = self._versions[revision].size if revision in self._versions else len(group)
-        own = [live for live in group.values() if self._revision(live) == revision]
-        ready = len(own) >= size and all(live.ready and live.active for live in own)
+        of_revision = [live for live in group.values() if self._revision(live) == revision]
+        ready = len(of_revision) >= size and all(live.ready and live.active for live in of_revision)
         return GroupState(ready, revision == self._update)
 
     def _sync_group(self, index: int, group: Mapping[int, LivePod]) -> None:
@@ -258,7 +268,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
                 world.delete(live.key, why="it has ended")
 
     def _in_any_order(self, indexes: Collection[int]) -> list[int]:
-        """Return groups whose pods are created at the same time, in the order of this simulation."""
+        """Return groups whose pods are created together, in the order of this simulation."""
         falling = len(indexes) > 1 and self.world.happens(Race.HIGHEST_FIRST, self.owner)
         return sorted(indexes, reverse=falling)
 
@@ -272,7 +282,10 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         )
 
     def _missing_workers(self, index: int, group: Mapping[int, LivePod]) -> list[int]:
-        """Return the positions to fill now. A worker of an earlier leader holds up those above it."""
+        """Return the positions to fill now.
+
+        A worker of an earlier leader holds up those above it.
+        """
         item, leader = self.item, group.get(0)
         if leader is None or not leader.active or index >= self._count or index in self._restarting:
             return []
@@ -287,7 +300,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
     def _create_workers(self, groups: _Groups) -> None:
         """Create the missing workers. Each group has its own StatefulSet, so these race."""
         world = self.world
-        due = {n: own for n in groups if (own := self._missing_workers(n, groups[n]))}
+        due = {n: missing for n in groups if (missing := self._missing_workers(n, groups[n]))}
         pods = [(n, position) for n in self._in_any_order(due) for position in due[n]]
         if pods and world.happens(Race.WORKERS_LAG, self.owner):
             if (at := world.pods_changed_at + 2 * world.timing.gone_seconds) > world.now:
@@ -332,13 +345,16 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         return created
 
     def _deletion_lags(self) -> bool:
-        """Return whether the scheduler tries a new leader first. If so, sync again a moment later."""
+        """Return whether the scheduler tries a new leader first.
+
+        If so, sync again a moment later.
+        """
         if lags := self.world.happens(Race.DELETION_LAGS, self.owner):
             self.world.event_queue.add(self.world.now + _MOMENT_SECONDS, RESYNC, self.owner)
         return lags
 
     def _delete_leaders(self) -> None:
-        """Delete surplus leaders, and outdated ones from the partition up, as a StatefulSet does."""
+        """Delete surplus leaders, and outdated ones from the partition up, like a StatefulSet."""
         world, limits, groups = self.world, self.item.limits, self._groups()
         for index in sorted(n for n in groups if n >= self._count and 0 in groups[n]):
             world.delete(groups[index][0].key, why="one group too many")
@@ -348,7 +364,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         if not down and not old:
             self._current = self._update
         outdated = [n for n in reversed(old) if n >= self._partition and leaders[n].active]
-        is_creating = any(own.created == world.now and not own.node for own in leaders.values())
+        is_creating = any(pod.created == world.now and not pod.node for pod in leaders.values())
         if outdated and is_creating and self._deletion_lags():
             return
         if world.server.enabled("MaxUnavailableStatefulSet"):

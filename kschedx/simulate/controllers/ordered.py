@@ -1,7 +1,8 @@
 """The controller for named pods that an operator replaces in order.
 
 Each operator is a row in `ecosystem/pod_replacement.py`. As in a real cluster, a pod of a
-StatefulSet is recreated by that StatefulSet's controller, from the template that the operator wrote.
+StatefulSet is recreated by that StatefulSet's controller, from the template that the operator
+wrote.
 """
 
 from __future__ import annotations
@@ -76,9 +77,15 @@ def next_deletions(slots: Sequence[Slot], row: Replacement) -> Iterator[LivePod]
         slots = [*unready, *(slot for slot in slots if not slot.down)]
         slots.sort(key=lambda slot: row.roles.index(slot.role))
     down = [slot for slot in slots if slot.down] if row.counts_later_pods else []
-    old = {(own.role, own.tiers): own for own in slots if own.outdated and own.live is not None}
+    old = {
+        (old_slot.role, old_slot.tiers): old_slot
+        for old_slot in slots
+        if old_slot.outdated and old_slot.live is not None
+    }
     for slot in slots:
-        if any(_follows(slot, own, row) and not _follows(own, slot, row) for own in old.values()):
+        if any(
+            _follows(slot, other, row) and not _follows(other, slot, row) for other in old.values()
+        ):
             continue
         live, has_room = slot.live, len(down) < row.max_unavailable
         outdated = live if slot.outdated and live is not None and not live.terminating else None
@@ -95,12 +102,12 @@ def next_deletions(slots: Sequence[Slot], row: Replacement) -> Iterator[LivePod]
 
 def _follows(slot: Slot, other: Slot, row: Replacement) -> bool:
     """Whether a tier of one pod comes after a tier of the other. Upstream: ECK's Node.DependsOn."""
-    own, theirs = (
+    ours, theirs = (
         [n for n, labels in enumerate(row.tier_order) if each.tiers.intersection(labels)]
         for each in (slot, other)
     )
     is_last = other.role.one_at_a_time and not slot.role.one_at_a_time
-    return bool(own and theirs) and max(own) > min(theirs) and not is_last
+    return bool(ours and theirs) and max(ours) > min(theirs) and not is_last
 
 
 def _is_needed(
@@ -134,7 +141,10 @@ def _image_of(spec: PodSpec, main: str) -> str:
 
 
 def _version_of(image: str, default: str = "") -> tuple[int, ...]:
-    """Return the version in an image's tag. `default` applies if it has none, as after redaction."""
+    """Return the version in an image's tag.
+
+    `default` applies if it has none, as after redaction.
+    """
     found = _VERSION_TAG.search(image.partition("@")[0]) or _VERSION_TAG.search(f":{default}")
     return tuple(map(int, found[1].split("."))) if found else ()
 
@@ -185,7 +195,7 @@ def _without_priority(template: PodTemplate) -> PodTemplate:
 
 
 class OrderedController(Controller[NamedPods]):
-    """Recreates an operator's named pods, and replaces the outdated ones in the operator's order."""
+    """Recreates an operator's named pods, and replaces outdated ones in the operator's order."""
 
     awaited_state: ClassVar[str] = "Ready"
 
@@ -261,13 +271,15 @@ class OrderedController(Controller[NamedPods]):
         for old, new in changes:
             if what := _version_obstacle(row, _version_of(old), _version_of(new)):
                 return f"{row.operator} {what}"
-        resources = (own.resources for each in item.templates for own in each.spec.containers)
+        resources = (
+            container.resources for each in item.templates for container in each.spec.containers
+        )
         if row.validates_pods and any(raised_limits(r.requests, r.limits) for r in resources):
             return f"{row.operator} replaces no pod while a request is above its limit"
         return ""
 
     def _images(self) -> dict[str, tuple[str, str]]:
-        """Return the main image that each pod has in the snapshot, and the one that it is to get."""
+        """Return the main image that each pod has in the snapshot, and the one that it will get."""
         item, images = self.item, {}
         any_first = next(iter(self._first.values()), None)
         for pod in item.pods:
@@ -414,8 +426,8 @@ class OrderedController(Controller[NamedPods]):
         deferred = self._deferred if named.keys() - self._deferred - updated else ()
         for name, role in self._order:
             live, pod = self._live(name), named[name]
-            own = self._stateful_set(self._controller_of(pod))
-            stays = (own is not None and own.item.replaces_pods) or (
+            controller = self._stateful_set(self._controller_of(pod))
+            stays = (controller is not None and controller.item.replaces_pods) or (
                 self._holds(role) and live is not None and bool(live.node)
             )
             stays = stays or name in deferred or (name in kept and live is not None and live.ready)
@@ -436,18 +448,22 @@ class OrderedController(Controller[NamedPods]):
         return [live for live in pods if is_updated(live)]
 
     def _is_made_from(self, live: LivePod, template: PodTemplate | None) -> bool:
-        own = self._made_from.get(live.pod.name)
-        if own == template or own is None or template is None:
-            return own == template
-        return self.row.ignores_priority and _without_priority(own) == _without_priority(template)
+        source = self._made_from.get(live.pod.name)
+        if source == template or source is None or template is None:
+            return source == template
+        return self.row.ignores_priority and _without_priority(source) == _without_priority(
+            template
+        )
 
     def has_template(self, live: LivePod, template: PodTemplate) -> bool:
         version = next((each for each in self._versions if each.template == template), self.item)
-        own = next((pod.template for pod in version.pods if pod.name == live.pod.name), template)
+        pod_template = next(
+            (pod.template for pod in version.pods if pod.name == live.pod.name), template
+        )
         stateful_set = self._stateful_set(live.owner)
         if stateful_set is not None:
-            return stateful_set.has_template(live, own)
-        return self._is_made_from(live, own)
+            return stateful_set.has_template(live, pod_template)
+        return self._is_made_from(live, pod_template)
 
     def unchanged_pods(self) -> int:
         same = sum(self._first.get(pod.name) == pod.template for pod in self.item.pods)
@@ -458,9 +474,11 @@ class OrderedController(Controller[NamedPods]):
             return self._pause
         row, roles = self.row, dict(self._order)
         for owner in sorted({live.owner for live in old if live.owner is not None}):
-            own = self._stateful_set(owner)
-            if own is not None and own.item.replaces_pods:
-                return own.held_by([live for live in old if live.owner == owner], healthy=True)
+            controller = self._stateful_set(owner)
+            if controller is not None and controller.item.replaces_pods:
+                return controller.held_by(
+                    [live for live in old if live.owner == owner], healthy=True
+                )
         if row.hold is not None and all(self._holds(roles[live.pod.name]) for live in old):
             return f"{row.hold.path} is {row.hold.value}, so the {row.roles[-1].name} waits for you"
         return "" if self._rules.max_unavailable else f"{row.max_unavailable_path} is 0"
@@ -497,7 +515,10 @@ class OrderedController(Controller[NamedPods]):
         if not item.deletes_pods:
             return
         if row is UNLISTED:
-            yield "its operator, which kschedx does not know, replaces one pod at a time while the others are Ready"
+            yield (
+                "its operator, which kschedx does not know, "
+                "replaces one pod at a time while the others are Ready"
+            )
             return
         if self._kept and not self.world.keeps_waiting:
             yield f"the application recovers from {self._health} health"
@@ -507,7 +528,9 @@ class OrderedController(Controller[NamedPods]):
         defaults = [f"the default {path.rpartition('.')[2]}" for path in paths if path]
         defaults += ["no resizing in place"] if row.in_place_annotation and resizes else []
         if defaults and self.resource is None:
-            yield f"{item.kind} {item.name}, which is not in the snapshot, has {join_names(defaults)}"
+            yield (
+                f"{item.kind} {item.name}, which is not in the snapshot, has {join_names(defaults)}"
+            )
 
     def risk_when_stuck(self) -> str:
         return self.row.risk_when_stuck

@@ -157,7 +157,9 @@ def _provision_volume(
 def _csi_drivers(snapshot: Snapshot) -> Iterator[str]:
     """Yield the names that are known to be CSI drivers. A driver needs no CSIDriver object."""
     yield from snapshot.all(CSIDriver)
-    yield from (own.name for node in snapshot.all(CSINode).values() for own in node.spec.drivers)
+    yield from (
+        driver.name for node in snapshot.all(CSINode).values() for driver in node.spec.drivers
+    )
     for volume in snapshot.all(PersistentVolume).values():
         if volume.spec.csi and UNKNOWN_DRIVER not in volume.metadata.annotations:
             yield volume.spec.csi.driver
@@ -168,8 +170,8 @@ def provisioners_of(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
     for name in filter(None, (claim_name(pod, volume) for volume in pod.spec.volumes)):
         claim = snapshot.get(PersistentVolumeClaim, f"{pod.namespace}/{name}")
         is_new = claim and claim.spec.volume_name == f"{_PROVISIONED}{pod.namespace}-{name}"
-        if claim and is_new and (own := snapshot.get(StorageClass, class_of(claim))):
-            yield own.provisioner
+        if claim and is_new and (storage_class := snapshot.get(StorageClass, class_of(claim))):
+            yield storage_class.provisioner
 
 
 def ephemeral_claims(pod: Pod) -> Iterator[PersistentVolumeClaim]:

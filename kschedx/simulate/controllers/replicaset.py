@@ -80,8 +80,9 @@ def create_replica_set(
         for owner in (world.store.workloads if quotas else ())
     )
     read = sum(
-        own.namespace == item.namespace and not own.metadata.uid.startswith(SIMULATED_UID_PREFIX)
-        for own in (world.initial.snapshot.all(ReplicaSet).values() if quotas else ())
+        replica_set.namespace == item.namespace
+        and not replica_set.metadata.uid.startswith(SIMULATED_UID_PREFIX)
+        for replica_set in (world.initial.snapshot.all(ReplicaSet).values() if quotas else ())
     )
     refusal = replica_set_refusal(item.namespace, existing, quotas, read)
     if refusal is not None:

@@ -352,7 +352,7 @@ class StatefulSetSync:
 
 
 class StatefulSetController(RevisionController[StatefulSet]):
-    """Creates the numbered pods of a StatefulSet, and updates them from the highest ordinal down."""
+    """Creates the numbered pods of a StatefulSet, and updates them from the highest ordinal."""
 
     basis = Basis.COMPARED
     awaited_state: ClassVar[str] = "Ready"

@@ -91,7 +91,7 @@ def own_claims(world: World, item: StatefulSet, live: LivePod) -> None:
 def disown_claims(world: World, item: StatefulSet, live: LivePod) -> None:
     """Remove the pod as the owner of its claims, so that they are kept after a scale-up."""
     owners = (
-        own for claim in _claims(world, item, live) for own in claim.metadata.owner_references
+        owner for claim in _claims(world, item, live) for owner in claim.metadata.owner_references
     )
     if any(owner.kind == _POD and owner.uid == live.uid for owner in owners):
         _set_owner_references(world, item, live, ())

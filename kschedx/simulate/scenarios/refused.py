@@ -104,7 +104,11 @@ class RefusalProblem(FixProblem[_Trial]):
         self._recorded_for = recorded_for or Owner.of(item)
         self._backs_off = has_failure_on_record(snapshot, item) and not item.runs_to_completion
         self._has_pods = any(living(pods_of(snapshot, item)))
-        self._fit = f"Its {agree(item.desired_pods, 'pod is then created, and fits', 'pods are then created, and fit')}."
+        self._fit = agree(
+            item.desired_pods,
+            "Its pod is then created, and fits.",
+            "Its pods are then created, and fit.",
+        )
         self._has_own_answer = not (stuck or scenario)
         """Whether the fixes are the whole answer, and no rollout or drain adds its own."""
         self._scenario = scenario or self._apply_workload
@@ -120,7 +124,7 @@ class RefusalProblem(FixProblem[_Trial]):
     def fixes(
         self, found: Investigation | None = None, *, new: bool = True, namespace: str | None = None
     ) -> Fixes:
-        """Return the tested fixes, with the advice of the investigation that they do not replace."""
+        """Return the tested fixes, with the investigation's advice that they do not replace."""
         if found is None and (refused := self._refusals(())):
             found = self._investigate(refused[0], self._item)
         self._advice = found.manual_steps if found else ()
@@ -162,7 +166,7 @@ class RefusalProblem(FixProblem[_Trial]):
 
     def describe(self, fix: Fix) -> Fix:
         is_woken = any(isinstance(edit, PodEdit | Resume) for edit in fix.edits)
-        prices = (*fix.prices, *[_BACKOFF] * (self._backs_off and not is_woken))
+        prices = (*fix.prices, _BACKOFF) if self._backs_off and not is_woken else fix.prices
         return replace(fix, steps=steps(fix.edits, self._pod, self._written), prices=prices)
 
     def _extended(self, trial: _Trial, refusal: CreationRefusal) -> Iterator[_Trial]:
@@ -173,11 +177,16 @@ class RefusalProblem(FixProblem[_Trial]):
         )
         if refusal.code.endswith("-missing"):
             advice = self._investigate(refusal, item).manual_steps
-            meant = (own for step in advice for own in step.edits if isinstance(own, CorrectValue))
+            meant = (
+                correction
+                for step in advice
+                for correction in step.edits
+                if isinstance(correction, CorrectValue)
+            )
             is_unread = refusal.code == NO_SERVICE_ACCOUNT
             options += (
-                (Approach.CORRECT, CorrectServiceAccount(own) if is_unread else own)
-                for own in meant
+                (Approach.CORRECT, CorrectServiceAccount(correction) if is_unread else correction)
+                for correction in meant
             )
         elif (
             isinstance(refusal, QuotaRefusal)
@@ -190,10 +199,11 @@ class RefusalProblem(FixProblem[_Trial]):
             )
         ended = trial.ended | {(refusal.code, refusal.about)}
         for approach, edit in sorted(options, key=lambda option: option[0]):
-            # A later amount for a field replaces an earlier one of a quota, and would undo any other.
-            same = [own for own in trial.edits if _field(own) == _field(edit)]
+            # A later amount for a field replaces an earlier one of a quota, and would undo any
+            # other.
+            same = [other for other in trial.edits if _field(other) == _field(edit)]
             if not same or isinstance(edit, RaiseQuota):
-                edits = (*(own for own in trial.edits if own not in same), edit)
+                edits = (*(other for other in trial.edits if other not in same), edit)
                 yield _Trial(edits, approach=max(approach, trial.approach), ended=ended)
 
     def _apply(self, edits: Edits) -> tuple[Workload, ClusterView]:
@@ -333,6 +343,6 @@ def refused_rollout_fixes(stuck: StuckRollout) -> RolloutFixes | None:
 
 def _without_template_commands(fix: Fix) -> Fix:
     """Drop the commands that would patch a template which the cluster does not have yet."""
-    own = {edit.message for edit in fix.edits if isinstance(edit, PodEdit)}
-    kept = (replace(step, command="") if step.message in own else step for step in fix.steps)
+    messages = {edit.message for edit in fix.edits if isinstance(edit, PodEdit)}
+    kept = (replace(step, command="") if step.message in messages else step for step in fix.steps)
     return replace(fix, steps=tuple(kept))

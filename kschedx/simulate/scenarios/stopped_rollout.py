@@ -116,12 +116,12 @@ class CertainEnd:
 
     def _is_undisturbed(self, world: World) -> bool:
         """Return whether only this workload has anything planned, and no pod waits."""
-        own = world.store.owned.get(self._owner, ())
+        owned = world.store.owned.get(self._owner, ())
         quotas = world.snapshot.all(ResourceQuota).values()
         return (
             not world.not_checked
             and not world.cluster.waiting
-            and all(each == self._owner or each in own for each in world.event_queue.subjects)
+            and all(each == self._owner or each in owned for each in world.event_queue.subjects)
             and not any(quota.namespace == self._owner.namespace for quota in quotas)
         )
 
@@ -289,7 +289,7 @@ def rollback_fix(
     if undo.template == item.template or not undo.template.spec.containers:
         return None  # the revisions differ only in fields that are not simulated
     is_left = not item.replaces_waiting_pods and pod.key in cluster.snapshot.all(Pod)
-    edits: Edits = (undo, *[RecreatePods((pod.key,))] * is_left)
+    edits: Edits = (undo, RecreatePods((pod.key,))) if is_left else (undo,)
     if not rolls_out(edits, pod, item, cluster, control_plane, completely=True):
         return None
     effects = ("The rollback then completes.",)
@@ -297,7 +297,7 @@ def rollback_fix(
 
 
 def with_rollback(fixes: RolloutFixes, stuck: StuckRollout) -> RolloutFixes:
-    """Add the rollback of a rollout that is under way, after the other fixes that were simulated."""
+    """Add the rollback of a rollout under way, after the other fixes that were simulated."""
     rollout, live = stuck.worst.rollout, stuck.worst.stuck_pod
     undo = UndoRollout.of(stuck.item, rollout.snapshot)
     pod = live.pod if live is not None and live.key in rollout.snapshot.all(Pod) else stuck.pod
@@ -305,7 +305,7 @@ def with_rollback(fixes: RolloutFixes, stuck: StuckRollout) -> RolloutFixes:
     if not fix:
         return fixes
     fix = advise(Fixes((fix,)), pod, stuck.cluster).items[0]
-    at = min(sum(own.replayed for own in fixes.items), ROLLBACK_PLACE)
+    at = min(sum(candidate.replayed for candidate in fixes.items), ROLLBACK_PLACE)
     runs = fixes.runs if len(fixes.runs) == len(fixes.items) else (*fixes.runs, stuck.run)
     runs = (*runs[:at], stuck.replay(fix.edits).run, *runs[at:])
     return replace(fixes, items=(*fixes.items[:at], fix, *fixes.items[at:]), runs=runs)
@@ -314,7 +314,7 @@ def with_rollback(fixes: RolloutFixes, stuck: StuckRollout) -> RolloutFixes:
 def replicas_fix(
     replicas: int, pod: Pod, cluster: ClusterView, control_plane: ControlPlane
 ) -> Fix | None:
-    """Return a fix that scales a stuck Deployment down to `replicas`, so that its rollout completes.
+    """Return a fix that scales a stuck Deployment down to `replicas`, to complete its rollout.
 
     The fix also changes the update strategy if it has to. Return None if neither is enough.
     """
@@ -324,7 +324,10 @@ def replicas_fix(
     stuck = StuckRollout(Rollout(control_plane, cluster.snapshot, [item]).simulate())
     scale = ReduceReplicas(item.kind, key_of(item), item.replicas, replicas)
     scaled = scale.apply_to_workload(item)
-    options: list[Edits] = [(scale,), *((scale, own) for own in strategies_without_surge(scaled))]
+    options: list[Edits] = [
+        (scale,),
+        *((scale, strategy) for strategy in strategies_without_surge(scaled)),
+    ]
     for edits in options:
         if stuck.replay(edits).run.outcome is not RolloutOutcome.COMPLETES:
             continue

@@ -208,7 +208,9 @@ def state_on_node(live: LivePod, world: World) -> str:
     if world.is_dead(live.node):
         return f"is not Ready, and {world.initial.why_dead(live.node)}"
     fault = fault_of(live.pod, world.initial.cluster)
-    if fault is not None and any(own.restart_count for own in status.container_statuses):
+    if fault is not None and any(
+        container_status.restart_count for container_status in status.container_statuses
+    ):
         return fault.detail
     for container in (*status.init_container_statuses, *status.container_statuses):
         reason = container.state.waiting.reason if container.state.waiting else ""

@@ -184,14 +184,14 @@ class Admission(Record, dict=True):
             else:
                 changes["overhead"] = fixed
         if runtime.scheduling is not None:
-            required, own = runtime.scheduling.node_selector, pod.spec.node_selector
-            for key in sorted(required.keys() & own.keys()):
-                if required[key] != own[key]:
+            required, selector = runtime.scheduling.node_selector, pod.spec.node_selector
+            for key in sorted(required.keys() & selector.keys()):
+                if required[key] != selector[key]:
                     note(
                         f"an API server would reject it: RuntimeClass {name} selects nodes "
-                        f"with {key}={required[key]}, the pod {key}={own[key]}"
+                        f"with {key}={required[key]}, the pod {key}={selector[key]}"
                     )
-            changes["node_selector"] = {**required, **own}
+            changes["node_selector"] = {**required, **selector}
             changes["tolerations"] = merge_tolerations(
                 pod.spec.tolerations, runtime.scheduling.tolerations
             )
@@ -206,8 +206,10 @@ def _with_missing_resources(
     requests: Mapping[str, Quantity], limits: Mapping[str, Quantity], container: Container
 ) -> Container:
     """Fill in those of the requests and limits that the container does not set."""
-    own = container.resources
-    filled = replace(own, requests={**requests, **own.requests}, limits={**limits, **own.limits})
+    stated = container.resources
+    filled = replace(
+        stated, requests={**requests, **stated.requests}, limits={**limits, **stated.limits}
+    )
     return replace(container, resources=filled)
 
 

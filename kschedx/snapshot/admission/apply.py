@@ -124,11 +124,14 @@ class Applier(Record):
         )
 
     def spec_after(self, before: Object, manifest: Object) -> Object:
-        """Apply the manifest to a claim or a Service. Each field of the spec is taken as a whole."""
+        """Apply the manifest to a claim or a Service.
+
+        Each field of the spec is taken as a whole.
+        """
         last = self.base and self.base.get(type(before), key_of(before))
         owners, stated = self.owners(before), _spec(manifest, self.manifests)
-        own = {*(owners.own or ()), *fields_of(self.base and last and _spec(last, self.base))}
-        dropped = own.difference(owners.others if owners.server_side else ())
+        owned = {*(owners.own or ()), *fields_of(self.base and last and _spec(last, self.base))}
+        dropped = owned.difference(owners.others if owners.server_side else ())
         live = as_document(before).get("spec", {})
         kept = {name: value for name, value in live.items() if f"f:{name}" not in dropped}
         if has_option(manifest, owners.deploy_tool.replace):
@@ -181,11 +184,11 @@ class Applier(Record):
         )
 
     def _merge(self, live: Value, new: Value, owners: FieldOwners, last: Value | None) -> Value:
-        own = self._applied_last(live, owners, last)
+        applied = self._applied_last(live, owners, last)
         server_side = owners.server_side
         if server_side is None:  # Helm 4 applies server-side, which removes less
             server_side = owners.deploy_tool.keeps_releases and not self.removes_if_owner_unknown
-        kept = remove_dropped_fields(live, own, owners.others if server_side else {}, new)
+        kept = remove_dropped_fields(live, applied, owners.others if server_side else {}, new)
         spec: Value = merge_manifest(new, kept, client_side=not server_side)
         return spec
 
@@ -196,15 +199,15 @@ class Applier(Record):
         fields recorded in the snapshot (`owners`) with those of the previous manifest (`last`).
         Both are needed because the snapshot may be older than that manifest.
         """
-        own, with_defaults = owners.own, owners.with_defaults
-        if own and with_defaults:
-            own = with_keys_of_maps(own, live)
+        owned, with_defaults = owners.own, owners.with_defaults
+        if owned and with_defaults:
+            owned = with_keys_of_maps(owned, live)
         removes = owners.deploy_tool.keeps_releases or self.removes_if_owner_unknown
-        if own is None and last is None and removes:
-            own, with_defaults = without_values(fields_of(live), live, _NOT_FROM_MANIFESTS), True
-        if own and with_defaults and (last is not None or not self.removes_if_owner_unknown):
-            own = without_values(own, live, _SERVER_DEFAULTS)
-        return union([own or {}, fields_of(last)])
+        if owned is None and last is None and removes:
+            owned, with_defaults = without_values(fields_of(live), live, _NOT_FROM_MANIFESTS), True
+        if owned and with_defaults and (last is not None or not self.removes_if_owner_unknown):
+            owned = without_values(owned, live, _SERVER_DEFAULTS)
+        return union([owned or {}, fields_of(last)])
 
 
 def has_all_fields(item: Object, snapshot: Snapshot) -> bool:

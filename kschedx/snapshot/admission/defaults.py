@@ -85,7 +85,7 @@ def with_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
 
 
 def with_referenced_template(item: Workload, snapshot: Snapshot) -> Workload:
-    """Return the workload with the template of the other workload that it names, if that is found."""
+    """Return the workload with the template of the other workload that it names, if found."""
     source = item.template_source
     if source is None or source.kind not in WORKLOADS_BY_NAME:
         return item

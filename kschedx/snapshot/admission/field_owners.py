@@ -84,17 +84,17 @@ def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
         if entry.operation == "Apply" and ("f:template" in spec or isinstance(item, MERGED))
     ]
     if applying and not (deploy_tool.keeps_releases and _updated_last(original, deploy_tool)):
-        entry, own = max(applying, key=lambda each: "f:selector" in each[1])
+        entry, owned = max(applying, key=lambda each: "f:selector" in each[1])
         others = union(spec for other, spec in entries if other is not entry)
-        return replace(owners, server_side=True, own=own, others=others)
+        return replace(owners, server_side=True, own=owned, others=others)
     if last is not None:
         # The manager that writes the annotation has the selector, which cannot change.
         others = union(spec for _, spec in entries if "f:selector" not in spec)
         return replace(owners, server_side=False, own=last, others=others)
     if its_own and deploy_tool.keeps_releases:
-        own = union(spec for _, spec in its_own)
+        owned = union(spec for _, spec in its_own)
         others = union(spec for entry, spec in entries if entry.manager != deploy_tool.manager)
-        return replace(owners, server_side=False, own=own, with_defaults=True, others=others)
+        return replace(owners, server_side=False, own=owned, with_defaults=True, others=others)
     return owners
 
 
@@ -103,8 +103,8 @@ def _updated_last(original: dict[str, Any] | None, tool: DeployTool) -> bool:
 
     The entry of an earlier server-side apply stays beside that of the update.
     """
-    own = (entry for entry in _entries(original or {}) if entry.manager == tool.manager)
-    return max(((e.time or "", e.operation) for e in own), default=("", ""))[1] == "Update"
+    of_tool = (entry for entry in _entries(original or {}) if entry.manager == tool.manager)
+    return max(((e.time or "", e.operation) for e in of_tool), default=("", ""))[1] == "Update"
 
 
 def _entries(original: dict[str, Any]) -> Iterator[_Entry]:
@@ -123,8 +123,8 @@ def _last_applied(item: Object) -> Fields | None:
 
 def _saved_owners(item: Object) -> FieldOwners:
     owners = decode_annotation(item, FIELD_OWNERS, FieldOwners) or FieldOwners()
-    own = None if owners.own is None else union([owners.own])
-    return replace(owners, by=owners.deploy_tool.code, own=own, others=union([owners.others]))
+    owned = None if owners.own is None else union([owners.own])
+    return replace(owners, by=owners.deploy_tool.code, own=owned, others=union([owners.others]))
 
 
 def with_field_owners(saved: Snapshot, source: Snapshot) -> Snapshot:
@@ -147,8 +147,8 @@ def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
     spec = as_document(saved).get("spec")
     if isinstance(item, MERGED):  # of these, only the names in the spec matter
         spec = dict.fromkeys(spec or ())
-    own = None if owners.own is None else within(owners.own, spec)
-    owners = replace(owners, own=own, others=within(owners.others, spec))
+    owned = None if owners.own is None else within(owners.own, spec)
+    owners = replace(owners, own=owned, others=within(owners.others, spec))
     return with_annotation(saved, FIELD_OWNERS, owners)
 
 

@@ -136,7 +136,7 @@ def union(sets: Iterable[Fields]) -> Fields:
             if isinstance(part, dict):
                 item = _item_of(key)
                 parts.setdefault(key if item is None else _key(item), []).append(part)
-    return {key: union(own) for key, own in parts.items()}
+    return {key: union(members) for key, members in parts.items()}
 
 
 def _key(item: Mapping[str, Any]) -> str:
@@ -197,24 +197,25 @@ def _parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, 
             yield keys.get(_identity(item, names), ""), item, others.get(_identity(item, names))
 
 
-def remove_dropped_fields(live: Any, own: Fields, others: Fields, new: Any) -> Any:
+def remove_dropped_fields(live: Any, owned: Fields, others: Fields, new: Any) -> Any:
     """Return the stored value `live` without the fields that the manifest `new` has dropped.
 
     A field is dropped if the last apply set it (`own`) and `new` omits it. It stays if another
     manager also owns it (`others`). A map that `new` sets to null loses only the keys in `own`.
     """
     kept = []
-    for key, part, stated in _parts(own, live, new):
+    for key, part, stated in _parts(owned, live, new):
         also = others.get(key)
         # An item of a list stays if others own the item itself, and not only fields in it.
         stays = also is not None and (_ITSELF in also or not key.startswith("k:"))
-        if key not in own:
+        if key not in owned:
             kept.append((key, part))
         elif stated is not None or stays:
-            kept.append((key, remove_dropped_fields(part, own[key], also or {}, stated)))
+            kept.append((key, remove_dropped_fields(part, owned[key], also or {}, stated)))
         elif isinstance(new, dict) and key[2:] in new and _has_parts(part, key[2:]):
-            left = remove_dropped_fields(part, own[key], also or {}, None)
-            kept += [(key, left)] * bool(left)
+            left = remove_dropped_fields(part, owned[key], also or {}, None)
+            if left:
+                kept.append((key, left))
     if isinstance(live, dict):
         return {key.removeprefix("f:"): part for key, part in kept}
     return [part for _, part in kept] if isinstance(live, list) else live

@@ -1,9 +1,10 @@
 """Pod Security admission: the settings that the levels baseline and restricted forbid.
 
-kschedx's types lack most of these settings. So a whole template is reduced to its traits: the codes of
-the rules that match it, without any of its values.
+kschedx's types lack most of these settings. So a whole template is reduced to its traits: the codes
+of the rules that match it, without any of its values.
 Upstream: pod-security-admission/policy/check_*.go, api/helpers.go PolicyToEvaluate (v0.37.0).
-Differences: only a namespace's labels count. The API server's defaults and exemptions cannot be read.
+Differences: only a namespace's labels count. The API server's defaults and exemptions cannot be
+read.
 """
 
 import re
@@ -23,7 +24,7 @@ from kschedx.snapshot.snapshot import Snapshot, with_annotation
 
 T = TypeVar("T", bound=Object)
 Traits = frozenset[tuple[str, str]]
-"""Pairs of a rule's code and the place that it matches: "" for the pod, or such as "/containers/0"."""
+"""Pairs of a rule's code and its matching place: "" for the pod, or such as "/containers/0"."""
 
 ENFORCE: Final = "pod-security.kubernetes.io/enforce"
 TRAITS: Final = "kschedx.io/security"
@@ -76,7 +77,7 @@ _SYSCTLS: Final = {
     37: "tcp_[rw]mem",
     _END: "tcp_slow_start_after_idle|tcp_notsent_lowat",
 }
-"""The sysctls of net.ipv4 that are allowed before each version, besides those of the earlier rows."""
+"""The sysctls of net.ipv4 that are allowed before each version, besides those of earlier rows."""
 
 
 def _sysctl_rules() -> Iterator[SecurityRule]:
@@ -94,31 +95,40 @@ _UNRESTRICTED, _ROOT = "unrestricted capabilities", "runAsNonRoot != true"
 RULES: Final = (
     _R("windows", "", r"os\.name", "linux", _NONE, _NONE),
     _R("user-namespace", "", "hostUsers", "true", _NONE, _NONE),
-    _R("own-seccomp", "", r"annotations\.seccomp\.security\.alpha\.kubernetes\.io/pod", "(runtime|docker)/default",
+    _R("own-seccomp", "",
+       r"annotations\.seccomp\.security\.alpha\.kubernetes\.io/pod", "(runtime|docker)/default",
        _NONE, _NONE),
     _R("context", "", _ANY + ".*", "", _NONE, _NONE),
     _R("capabilities", "", _OWN + r"capabilities\..*", "", _NONE, _NONE),
     _R("apparmor", _ARMOR, _ANY + r"appArmorProfile\.type", _PROFILES),
-    _R("apparmor-annotation", _ARMOR, r"annotations\.container\.apparmor\.security\.beta\.kubernetes\.io/.*",
+    _R("apparmor-annotation", _ARMOR,
+       r"annotations\.container\.apparmor\.security\.beta\.kubernetes\.io/.*",
        "runtime/default|localhost/.*"),
     _R("adds-non-default", "non-default capabilities", _ADDED, _CAPABILITIES, restricted=range(22)),
     _R("host-namespace", "host namespaces", "host(Network|PID|IPC)"),
     _R("host-path", "hostPath volumes", r"volumes\.hostPath\.path", restricted=_NONE),
     _R("host-port", "hostPort", r"c\.ports\.hostPort", "0"),
-    _R("probe-host", "probe or lifecycle host", r"c\.(\w+Probe|lifecycle\.\w+)\.(httpGet|tcpSocket)\.host", "",
+    _R("probe-host", "probe or lifecycle host",
+       r"c\.(\w+Probe|lifecycle\.\w+)\.(httpGet|tcpSocket)\.host", "",
        range(34, _END), range(34, _END)),
     _R("privileged", "privileged", _OWN + "privileged"),
-    _R("proc-mount", "procMount", _OWN + "procMount", "Default", restricted=range(35), unless=_OWN_USERS),
+    _R("proc-mount", "procMount", _OWN + "procMount", "Default", restricted=range(35),
+       unless=_OWN_USERS),
     _R("selinux-user", "seLinuxOptions", _ANY + r"seLinuxOptions\.(user|role)", ""),
-    _R("selinux-31", "seLinuxOptions", _ANY + r"seLinuxOptions\.type", _SELINUX, range(31), range(31)),
-    _R("selinux", "seLinuxOptions", _ANY + r"seLinuxOptions\.type", f"{_SELINUX}|container_engine_t"),
-    _R("seccomp-annotation", "seccompProfile", r"annotations\.seccomp\.security\.alpha\.kubernetes\.io/pod|c\.seccomp",
+    _R("selinux-31", "seLinuxOptions", _ANY + r"seLinuxOptions\.type", _SELINUX, range(31),
+       range(31)),
+    _R("selinux", "seLinuxOptions", _ANY + r"seLinuxOptions\.type",
+       f"{_SELINUX}|container_engine_t"),
+    _R("seccomp-annotation", "seccompProfile",
+       r"annotations\.seccomp\.security\.alpha\.kubernetes\.io/pod|c\.seccomp",
        "(runtime|docker)/default|localhost/.*", range(19), range(19)),
     _R("seccomp", "seccompProfile", _SECCOMP, _PROFILES, _SINCE_19, _NONE),
     *_sysctl_rules(),
     _R("host-process", "hostProcess", _ANY + r"windowsOptions\.hostProcess"),
-    _R("escalates", _ESCALATES, _OWN + "allowPrivilegeEscalation", "false", _NONE, range(8, _END), _WINDOWS),
-    _R("escalation-unset", _ESCALATES, _OWN + "allowPrivilegeEscalation", ".*", _NONE, range(8, _END), _WINDOWS,
+    _R("escalates", _ESCALATES, _OWN + "allowPrivilegeEscalation", "false", _NONE,
+       range(8, _END), _WINDOWS),
+    _R("escalation-unset", _ESCALATES, _OWN + "allowPrivilegeEscalation", ".*", _NONE,
+       range(8, _END), _WINDOWS,
        is_required=True),
     _R("adds", _UNRESTRICTED, _ADDED, "NET_BIND_SERVICE", _NONE, _SINCE_22, _WINDOWS),
     _R("drop-unset", _UNRESTRICTED, _OWN + r"capabilities\.drop", "ALL", _NONE, _SINCE_22, _WINDOWS,
@@ -126,10 +136,12 @@ RULES: Final = (
     _R("proc-mount", "procMount", _OWN + "procMount", "Default", _NONE, range(35, _END)),
     _R("volume-type", "restricted volume types", rf"volumes\.(?!({_VOLUMES})\b).*", "", _NONE),
     _R("root", _ROOT, _ANY + "runAsNonRoot", "true", _NONE, unless=_OWN_USERS),
-    _R("root-unset", _ROOT, _ANY + "runAsNonRoot", ".*", _NONE, unless=_OWN_USERS, is_required=True),
+    _R("root-unset", _ROOT, _ANY + "runAsNonRoot", ".*", _NONE, unless=_OWN_USERS,
+       is_required=True),
     _R("user-0", "runAsUser=0", _ANY + "runAsUser", "(?!0$).*", _NONE, range(23, _END), _OWN_USERS),
     _R("seccomp", "seccompProfile", _SECCOMP, _PROFILES, _NONE, _SINCE_19, _WINDOWS),
-    _R("seccomp-unset", "seccompProfile", _SECCOMP, ".*", _NONE, _SINCE_19, _WINDOWS, is_required=True),
+    _R("seccomp-unset", "seccompProfile", _SECCOMP, ".*", _NONE, _SINCE_19, _WINDOWS,
+       is_required=True),
 )
 """The rules in the order of the API server's message. Those without a reason only note a trait."""
 # fmt: on
@@ -168,7 +180,7 @@ def template_in(item: Object, whole: Any) -> Any:
 
 
 def traits_in(item: Object, whole: Any) -> Traits | None:
-    """Return the traits of a pod, workload or revision with all its fields; None without a template."""
+    """Return the traits of a whole pod, workload or revision; None without a template."""
     template = template_in(item, whole)
     spec = value_at(template, "spec")
     if not isinstance(value_at(spec, "containers"), list):
@@ -177,14 +189,17 @@ def traits_in(item: Object, whole: Any) -> Traits | None:
     values = {"": [*_values(spec, ""), *_values(annotations, "annotations")]}
     lists = (name for name in ("containers", "initContainers") if isinstance(spec.get(name), list))
     for place, container in (
-        (f"/{name}/{n}", own) for name in lists for n, own in enumerate(spec[name])
+        (f"/{name}/{n}", entry) for name in lists for n, entry in enumerate(spec[name])
     ):
-        own = values[place] = list(_values(container, "c"))
-        noted = f"annotations.container.seccomp.security.alpha.kubernetes.io/{value_at(container, 'name')}"
-        own += [("c.seccomp", text) for path, text in values[""] if path == noted]
+        container_values = values[place] = list(_values(container, "c"))
+        name = value_at(container, "name")
+        noted = f"annotations.container.seccomp.security.alpha.kubernetes.io/{name}"
+        container_values += [("c.seccomp", text) for path, text in values[""] if path == noted]
         if spec.get("hostNetwork") is True:  # each port of the pod is then one of the host
-            own += [
-                ("c.ports.hostPort", text) for path, text in own if path == "c.ports.containerPort"
+            container_values += [
+                ("c.ports.hostPort", text)
+                for path, text in container_values
+                if path == "c.ports.containerPort"
             ]
     return frozenset((rule.code, name) for rule in RULES for name in _matched(rule, values))
 
@@ -192,11 +207,15 @@ def traits_in(item: Object, whole: Any) -> Traits | None:
 def _matched(rule: SecurityRule, values: dict[str, list[tuple[str, str]]]) -> Iterator[str]:
     field, allowed = re.compile(rule.field, re.DOTALL), re.compile(rule.allowed, re.DOTALL)
     verdicts = {
-        name: [bool(allowed.fullmatch(text)) for path, text in own if field.fullmatch(path)]
-        for name, own in values.items()
+        name: [
+            bool(allowed.fullmatch(text))
+            for path, text in container_values
+            if field.fullmatch(path)
+        ]
+        for name, container_values in values.items()
     }
-    for name, own in verdicts.items():
-        if (name and not any(own + verdicts[""])) if rule.is_required else not all(own):
+    for name, results in verdicts.items():
+        if (name and not any(results + verdicts[""])) if rule.is_required else not all(results):
             yield name
 
 
@@ -206,9 +225,9 @@ def _values(value: Any, start: str) -> Iterator[tuple[str, str]]:
     while pending:
         path, part = pending.pop()
         if isinstance(part, dict):
-            pending += ((f"{path}.{key}".lstrip("."), own) for key, own in part.items())
+            pending += ((f"{path}.{key}".lstrip("."), member) for key, member in part.items())
         elif isinstance(part, list):
-            pending += ((path, own) for own in part)
+            pending += ((path, member) for member in part)
         elif part not in (None, ""):
             yield path, str(part).lower() if isinstance(part, bool) else str(part)
 
@@ -218,7 +237,7 @@ def traits_of(item: Object, snapshot: Snapshot) -> Traits | None:
     if (noted := item.metadata.annotations.get(TRAITS)) is None:
         return traits_in(item, snapshot.original(item))
     pairs = re.findall(r"([\w-]+)=(/(?:initC|c)ontainers/\d{1,4}|)(?:,|$)", noted)
-    return frozenset(own for own in pairs if any(rule.code == own[0] for rule in RULES))
+    return frozenset(pair for pair in pairs if any(rule.code == pair[0] for rule in RULES))
 
 
 def with_traits(item: T, traits: Iterable[tuple[str, str]] | None) -> T:
@@ -239,6 +258,6 @@ def with_saved_traits(saved: Snapshot, source: Snapshot) -> Snapshot:
 
 
 def violations_in(message: str) -> str:
-    """Return the reasons that a refusal lists, without their details: "hostPort, seccompProfile"."""
+    """Return the reasons in a refusal, without their details: "hostPort, seccompProfile"."""
     found = re.search(r'violates PodSecurity "[^"]*": (.*)', message)
     return re.sub(r" \([^)]*\)?", "", found[1]).replace('"', "'")[:200] if found else ""

@@ -14,11 +14,14 @@ T = TypeVar("T", bound=Object)
 ACCOUNT: Final = "kschedx.io/service-account"
 """The annotation with the ServiceAccount that the template of a manifest names."""
 _UNKNOWN: Final = "kschedx.io/unknown-fields"
-"""The annotation with the unknown fields of a manifest, and a hash of their values. It is not saved."""
+"""The annotation with the unknown fields of a manifest, and a hash of their values.
+
+It is not saved.
+"""
 
 
 def account_in(item: Object, whole: Any) -> str | None:
-    """Return the ServiceAccount of the pods of an object with all its fields; None without a template."""
+    """Return the ServiceAccount of a whole object's pods; None without a template."""
     spec = value_at(template_in(item, whole), "spec")
     name = value_at(spec, "serviceAccountName") or value_at(spec, "serviceAccount")
     return None if spec is None else str(name or "default")
@@ -40,13 +43,13 @@ def _crd_fields() -> dict[str, dict[str, str]]:
 
     text = (resources.files(__package__) / "crd_fields.tsv").read_text()
     rows = (line.split() for line in text.splitlines())
-    return {name: dict(own.partition(":")[::2] for own in fields) for name, *fields in rows}
+    return {name: dict(field.partition(":")[::2] for field in fields) for name, *fields in rows}
 
 
 def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str, Any]]:
     known = _crd_fields().get(type_name, {})
-    for own in value if isinstance(value, list) else (value,):
-        for name, part in own.items() if known and isinstance(own, dict) else ():
+    for entry in value if isinstance(value, list) else (value,):
+        for name, part in entry.items() if known and isinstance(entry, dict) else ():
             if name in known:
                 yield from _unknown_fields(known[name], f"{path}{name}.", part)
             elif part is not None:
@@ -61,5 +64,5 @@ def with_unknown_fields(item: T, whole: Any) -> T:
 
 
 def unknown_fields_of(item: Object | None) -> str:
-    """Return the paths that `with_unknown_fields` has found, for the user; empty if there are none."""
+    """Return the paths that `with_unknown_fields` has found, for the user, or else ""."""
     return printable(item.metadata.annotations.get(_UNKNOWN, "").partition(" ")[2]) if item else ""

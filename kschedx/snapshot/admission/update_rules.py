@@ -63,16 +63,16 @@ class UpdateRules(Record):
         if "containers" in value and path[-1:] == ("spec",):
             return stored | normalize_pod_spec(value)
         for name, written in value.items():
-            own = (*path, name)
-            part = self.as_stored(written, own)
-            kept = own in self.keeps_empty or (*path, ANY) in self.keeps_empty
+            child = (*path, name)
+            part = self.as_stored(written, child)
+            kept = child in self.keeps_empty or (*path, ANY) in self.keeps_empty
             if part or (kept and part is not None):
                 stored[name] = part
         return stored
 
     def with_rules(self, value: Any, path: Path = ()) -> Any:
         """Return an object without the fields, and those of its spec, that may change freely."""
-        rows = {row: own for rows in self.refused.values() for row, own in rows.items()}
+        rows = {row: states for rows in self.refused.values() for row, states in rows.items()}
         if not isinstance(value, dict) or ALL in rows.get(path, ()) or (*path, ANY) in rows:
             return value
         kept = {name: part for name, part in value.items() if (*path, name) in rows}
@@ -82,13 +82,20 @@ class UpdateRules(Record):
 
     def refused_changes(self, old: Value, new: Value) -> Iterator[FieldChange]:
         """Yield the refused changes between two objects, both in the form of `as_stored`."""
-        state = next((own for own in self.refused if own and is_in_state(old, own)), "")
+        state = next(
+            (
+                required_state
+                for required_state in self.refused
+                if required_state and is_in_state(old, required_state)
+            ),
+            "",
+        )
         rows = self.refused.get(state, {})
 
         def refuses(path: Path, action: str) -> bool:
             row: Path = ()
             for key in path:
-                below = next((own for k in (key, ANY) if (own := (*row, k)) in rows), None)
+                below = next((child for k in (key, ANY) if (child := (*row, k)) in rows), None)
                 if below is None:
                     return ALL in rows.get(row, ())
                 row = below
@@ -123,7 +130,7 @@ def _first_value(change: FieldChange) -> FieldChange:
     if None not in (change.old, change.new) or not isinstance(whole, dict) or not whole:
         return change
     key = min(whole, key=str)
-    old, new = (own and own[key] for own in (change.old, change.new))
+    old, new = (side and side[key] for side in (change.old, change.new))
     return _first_value(FieldChange((*change.path, str(key)), old, new))
 
 
@@ -139,7 +146,7 @@ def _list_changes(
     old: list[Any], new: list[Any], refuses: Refuses, path: Path
 ) -> Iterator[FieldChange]:
     """Yield the refused changes inside the items if these keep their names, or else the list."""
-    names = [list(map(_name_of, own)) for own in (old, new)]
+    names = [list(map(_name_of, entries)) for entries in (old, new)]
     if names[0] == names[1] and all(names[0]):
         for name, one, other in zip(names[0], old, new, strict=True):
             yield from changes(one, other, refuses, (*path, f"[{name}]"))
@@ -195,16 +202,16 @@ def update_rules(kind: str, minor: int) -> UpdateRules:
     refused: dict[str, dict[Path, list[str]]] = {}
     defaults: dict[Path, Value] = {}
     keeps_empty = set()
-    for own, state, dotted, fact, value in _recorded(UPDATES, minor):
+    for its_kind, state, dotted, fact, value in _recorded(UPDATES, minor):
         path = tuple(dotted.split("."))
-        if own == kind and fact == "refuses":
+        if its_kind == kind and fact == "refuses":
             rows = refused.setdefault(state, {})
             rows[path] = value.split(",")
             for length in range(1, len(path)):
                 rows.setdefault(path[:length], [])
-        elif own == kind and fact == "default":
+        elif its_kind == kind and fact == "default":
             defaults.setdefault(path[:-1], {})[path[-1]] = json.loads(value)
-        elif own == kind:
+        elif its_kind == kind:
             keeps_empty.add(path)
     return UpdateRules(refused, defaults, frozenset(keeps_empty))
 

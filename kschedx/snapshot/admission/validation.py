@@ -53,15 +53,17 @@ def immutable_in_workload(
             yield next(changed, refused)
         return
     found = list(_refused_changes(before, update, server))
-    names = {_field_of_pod(own) for own in found if own.path[1] == "template"}
+    names = {_field_of_pod(change) for change in found if change.path[1] == "template"}
     # The base may differ in further fields, which the cluster has already.
     if names := names.intersection(update.template_fields) or names:
         why = f"of a {before.kind_name} cannot change its {join_names(sorted(names))}"
         remedy = f"Give the {before.kind_name} another name, or delete it first."
         yield InvalidField("spec.template", why, remedy, needs_recreation=True)
-    first = {own.path[1]: own for own in reversed(found) if own.path[1] != "template"}
-    for _, own in sorted(first.items()):
-        yield InvalidField.changed(own.path, own.old, own.new, RECREATE_IT)
+    first = {change.path[1]: change for change in reversed(found) if change.path[1] != "template"}
+    for _, first_change in sorted(first.items()):
+        yield InvalidField.changed(
+            first_change.path, first_change.old, first_change.new, RECREATE_IT
+        )
 
 
 def _refused_changes(before: Workload, update: Update, server: Release) -> Iterator[FieldChange]:
@@ -73,14 +75,16 @@ def _refused_changes(before: Workload, update: Update, server: Release) -> Itera
         fields -= {"completions"}
         old, new = before.spec.completions, update.item.spec.completions
         is_indexed = any(
-            own.get("completionMode") == "Indexed" for own in (update.stated, *update.specs[0])
+            spec.get("completionMode") == "Indexed" for spec in (update.stated, *update.specs[0])
         )
         if old != new and not (is_indexed and new == update.item.spec.parallelism):
             yield FieldChange(("spec", "completions"), old, new)
     for specs in update.specs if fields else ():
         rules = _rules_of(before, server)
-        was, now = (rules.as_stored({"spec": _with_template(own)}) for own in specs)
-        yield from (own for own in rules.refused_changes(was, now) if own.path[1] in fields)
+        was, now = (rules.as_stored({"spec": _with_template(spec)}) for spec in specs)
+        yield from (
+            change for change in rules.refused_changes(was, now) if change.path[1] in fields
+        )
 
 
 def _rules_of(item: Object, server: Release) -> UpdateRules:
@@ -113,7 +117,7 @@ def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Itera
     if row.keeps_size and 0 != before.replicas != after.replicas != 0:
         yield InvalidField("spec.replicas", f"{why}, except to or from 0", remedy)
     for path in before.template_paths:
-        old, new = (_shape(own, path) for own in (before, after))
+        old, new = (_shape(workload, path) for workload in (before, after))
         for name in (name for name in old if old[name] != new[name]):
             yield InvalidField(".".join(("spec", *path, "spec", name)), why, remedy)
 
@@ -122,16 +126,18 @@ def _shape(item: Workload, path: tuple[str, ...]) -> dict[str, Any]:
     spec = value_at(as_document(item), ".".join(("spec", *path, "spec"))) or {}
     shape = {name: spec.get(name) for name in POD_SHAPE}
     for group in ("containers", "initContainers"):
-        requests = (value_at(own, "resources.requests") or {} for own in spec.get(group, ()))
-        shape[group] = [{name: nano(own[name]) for name in own} for own in requests]
+        requests = (
+            value_at(container, "resources.requests") or {} for container in spec.get(group, ())
+        )
+        shape[group] = [{name: nano(request[name]) for name in request} for request in requests]
     return shape
 
 
 def _changes_of(name: str, update: Update) -> Iterator[InvalidField]:
     for specs in update.specs:
         old, new = (_with_template(spec).get(name) for spec in specs)
-        for own in changes(old, new, lambda path, action: True, ("spec", name)):
-            yield InvalidField.changed(own.path, own.old, own.new, RECREATE_IT)
+        for change in changes(old, new, lambda path, action: True, ("spec", name)):
+            yield InvalidField.changed(change.path, change.old, change.new, RECREATE_IT)
 
 
 def immutable_in_pod(manifest: Pod, applier: Applier) -> Iterator[InvalidField]:
@@ -143,12 +149,14 @@ def immutable_in_pod(manifest: Pod, applier: Applier) -> Iterator[InvalidField]:
     base = applier.base or Snapshot()
     last = base.get(Pod, manifest.key)
     originals = last and base.original(last), applier.manifests.original(manifest)
-    specs = [value_at(own, "spec") for own in originals]
+    specs = [value_at(original, "spec") for original in originals]
     if None in specs or specs[0] == specs[1]:
         return
     rules = _rules_of(manifest, applier.server)
-    old, new = (_with_requests(rules.as_stored({"spec": own})) for own in specs)
-    found = (own for own in rules.refused_changes(old, new) if not _follows_image(own, specs))
+    old, new = (_with_requests(rules.as_stored({"spec": spec})) for spec in specs)
+    found = (
+        change for change in rules.refused_changes(old, new) if not _follows_image(change, specs)
+    )
     if names := sorted(set(map(_field_of_pod, found))):
         why = f"of a pod cannot change its {join_names(names)}"
         yield InvalidField("spec", why, "Delete the pod first.", needs_recreation=True)
@@ -159,8 +167,10 @@ def _follows_image(change: FieldChange, specs: list[Value]) -> bool:
     if change.path[-1] != "imagePullPolicy":
         return False
     _, group, name, field = change.path
-    containers = (own for spec in specs for own in spec[group] if f"[{own['name']}]" == name)
-    return not any(own.get(field) for own in containers)
+    containers = (
+        container for spec in specs for container in spec[group] if f"[{container['name']}]" == name
+    )
+    return not any(container.get(field) for container in containers)
 
 
 def _with_requests(pod: Value) -> Value:

@@ -181,7 +181,9 @@ class SnapshotBuilder:
 
     def place_manifests(self, namespace_of: Callable[[str], str]) -> None:
         """Move each object without a namespace to the one that a function gives for its name."""
-        for kind, key in sorted(self._unplaced, key=lambda own: (own[0].kind_name, own[1])):
+        for kind, key in sorted(
+            self._unplaced, key=lambda identity: (identity[0].kind_name, identity[1])
+        ):
             item = self._objects[kind][key]
             metadata = replace(item.metadata, namespace=namespace_of(item.name))
             moved = replace(item, metadata=metadata)
@@ -213,7 +215,7 @@ class SnapshotBuilder:
         prefix = kind.type, metadata.namespace or self._namespace, metadata.generate_name
         known = self._objects.get(kind.type, {})
         names = (f"{prefix[2]}{n}" for n in self._numbers.setdefault(prefix, count(1)))
-        return next(own for own in names if kind.key(own, prefix[1]) not in known)
+        return next(name for name in names if kind.key(name, prefix[1]) not in known)
 
     def add_table(
         self, api_version: str, name: str, table: Raw | dict[str, Any], source: Source

@@ -40,14 +40,14 @@ class BuiltInManifest(Record):
         for name in CONTENT if kind in ("Secret", "ConfigMap") else ():
             content = fields.pop(name, None)
             if isinstance(content, dict):
-                fields[name] = {key: _hash(kind, name, own) for key, own in content.items()}
+                fields[name] = {key: _hash(kind, name, entry) for key, entry in content.items()}
         return cls(api_version, kind, Object(metadata=metadata), fields, source)
 
 
 def _texts(value: Any) -> dict[str, str]:
     """Return labels or annotations, except the one that repeats the object with its data."""
     pairs = value.items() if isinstance(value, dict) else ()
-    return {key: own for key, own in pairs if isinstance(own, str) and key != LAST_APPLIED}
+    return {key: text for key, text in pairs if isinstance(text, str) and key != LAST_APPLIED}
 
 
 def _hash(kind: str, field: str, value: Any) -> str:

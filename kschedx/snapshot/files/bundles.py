@@ -1,8 +1,8 @@
 """Layouts of support bundles: which of their files hold objects, and of which kind.
 
 These layouts are recognised by their paths: OpenShift's must-gather and Insights archive, support
-bundles of Troubleshoot and of Harvester and Longhorn, results of Sonobuoy, and `kubectl cluster-info
-dump`. Files that cannot hold objects for scheduling, such as logs, are skipped.
+bundles of Troubleshoot and of Harvester and Longhorn, results of Sonobuoy, and `kubectl
+cluster-info dump`. Files that cannot hold objects for scheduling, such as logs, are skipped.
 """
 
 import json

@@ -28,8 +28,8 @@ def mark_namespaces(documents: Sequence[Any], builder: SnapshotBuilder) -> None:
 
     It has one PodList for each namespace. With all namespaces, that of kube-public is empty.
     """
-    lists = [own for own in documents if isinstance(own, dict)]
-    pods = [own.get("items") for own in lists if own.get("kind") == "PodList"]
+    lists = [document for document in documents if isinstance(document, dict)]
+    pods = [listing.get("items") for listing in lists if listing.get("kind") == "PodList"]
     is_dump = pods and lists[0].get("kind") == "NodeList"
     if is_dump and (all(pods) or len(pods) <= _DEFAULT_NAMESPACES):
         for namespace in builder.namespaces().get(Pod, ()):

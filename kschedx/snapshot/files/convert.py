@@ -194,7 +194,7 @@ def with_texts(value: Any, cls: type) -> Any:
 
 def _resolve(value: Any, wanted: types.Type | None) -> Any:
     if isinstance(wanted, types.UnionType):
-        options = [own for own in wanted.types if not isinstance(own, types.NoneType)]
+        options = [member for member in wanted.types if not isinstance(member, types.NoneType)]
         wanted = options[0] if len(options) == 1 else None
     if isinstance(value, dict):
         fields = field_types(wanted.cls) if isinstance(wanted, types.StructType) else {}

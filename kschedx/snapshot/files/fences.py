@@ -23,7 +23,8 @@ def fenced_data(content: bytes) -> bytes:
     kept = [at for at in range(1, len(parts), 2) if DATA.match(parts[at])]
     if not kept or DATA.match(content):
         return content
+    for at in kept[1:]:
+        parts[at] = b"---" + parts[at]
     return b"".join(
-        b"---" * (at != kept[0]) + part if at in kept else b"\n" * part.count(b"\n")
-        for at, part in enumerate(parts)
+        part if at in kept else b"\n" * part.count(b"\n") for at, part in enumerate(parts)
     )

@@ -66,7 +66,7 @@ class _JsonNode(_Node, dict=True):
 
     @classmethod
     def values(cls, text: str, start: int, end: int) -> Iterator[_JsonNode]:
-        """Yield each JSON key and value in `text[start:end]`, without descending into nested ones."""
+        """Yield each JSON key and value in `text[start:end]`, but not the nested ones."""
         while (gap := _JSON_GAP.match(text, start)) and (at := gap.end()) < end:
             start = _DECODER.raw_decode(text, at)[1]
             yield cls(at, start, text)
@@ -211,8 +211,8 @@ class ManifestText:
         offset = self._line_starts[number - 1]
         start, end = key.start - offset, key.end - offset
         # The offsets of an alias are those of its anchor.
-        own = key.end < value.start and not self._text[key.end : value.start].strip(": \t")
-        if own and value.scalar is not None and value.end - offset <= len(line):
+        is_in_place = key.end < value.start and not self._text[key.end : value.start].strip(": \t")
+        if is_in_place and value.scalar is not None and value.end - offset <= len(line):
             end = value.end - offset
         elif line[end : end + 1] == ":":
             end += 1
@@ -230,7 +230,7 @@ class ManifestText:
 
 
 def _objects(nodes: Iterable[_Node]) -> Iterator[_Node]:
-    """Yield each parsed document, and also the objects inside it if it is an array or has `items`."""
+    """Yield each parsed document, and the objects inside it if it is an array or has `items`."""
     for node in nodes:
         yield node
         yield from _objects(

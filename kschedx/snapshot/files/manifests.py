@@ -75,9 +75,9 @@ class ManifestBuilder(SnapshotBuilder):
 
     def _add_built_in(self, api_version: str, kind: str, value: Any, source: Source) -> None:
         if isinstance(value, dict) and not is_custom(api_version):
-            own = BuiltInManifest.of(api_version, kind, value, source, self._namespace)
-            if own.item.name:
-                self.built_in[kind, own.item.namespace, own.item.name] = own
+            built_in = BuiltInManifest.of(api_version, kind, value, source, self._namespace)
+            if built_in.item.name:
+                self.built_in[kind, built_in.item.namespace, built_in.item.name] = built_in
 
     def add_value(
         self, kind: Kind, value: Any, source: Source, *, as_written: bool = False
@@ -94,7 +94,10 @@ class ManifestBuilder(SnapshotBuilder):
             return
         if meant := _meant_kind(api_version, kind):
             namespace = text_at(value, "metadata.namespace") or self._namespace
-            why = f"{api_version} has no kind {kind}, so {meant.kind} of {meant.api_version} was probably meant"
+            why = (
+                f"{api_version} has no kind {kind}, "
+                f"so {meant.kind} of {meant.api_version} was probably meant"
+            )
             name = text_at(value, "metadata.name")
             self.patches.append(Unread(meant.kind, namespace, name, source, why))
             return
@@ -137,7 +140,7 @@ def _meant_kind(api_version: str, kind: str) -> Kind | None:
     """Return the built-in kind with pods that a misspelt kind or a wrong apiVersion stands for."""
     if is_custom(api_version) or not api_version:
         return None
-    known = {own.kind: own for own in ALL if own.type in (Pod, *POD_OWNERS) and not own.custom}
+    known = {row.kind: row for row in ALL if row.type in (Pod, *POD_OWNERS) and not row.custom}
     return known.get(kind) or known.get(meant_name(kind, known))
 
 
@@ -272,7 +275,10 @@ class Manifests(Record, dict=True):
             for item in self.items
             if not self.hook_rules.runs(item)
         ]
-        note = f"skipped {format_count(len(names), 'hook')} that this change does not run: {join_names(names)}"
+        note = (
+            f"skipped {format_count(len(names), 'hook')} that this change does not run: "
+            f"{join_names(names)}"
+        )
         return (*self.notes, printable(note)) if names else self.notes
 
     @property
@@ -410,11 +416,11 @@ def _read(
             except KschedxError:
                 if not _needs_variables(document):
                     raise
-                files = [own for own in plain if _needs_variables(own)]
-                rest = (own for own in plain if own not in files)
+                files = [candidate for candidate in plain if _needs_variables(candidate)]
+                rest = (candidate for candidate in plain if candidate not in files)
                 read = _read(rest, namespace, allow_empty=allow_empty, skips_patches=skips_patches)
-                sources = (Source(own.name, 1, 1) for own in files)
-                more = (Unrendered(WITH_VARIABLES, own.file, own) for own in sources)
+                sources = (Source(skipped.name, 1, 1) for skipped in files)
+                more = (Unrendered(WITH_VARIABLES, source.file, source) for source in sources)
                 return replace(read, unrendered=(*unrendered, *more))
     written = builder.snapshot()
     custom = tuple(builder.custom.values())

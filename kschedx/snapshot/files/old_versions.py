@@ -88,7 +88,7 @@ def _cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
 
 
 def _clone_set(spec: Any) -> Any:
-    """Convert a CloneSet's spec from v1beta1 to v1alpha1, which all releases of OpenKruise serve."""
+    """Convert a CloneSet's spec from v1beta1 to v1alpha1, which every OpenKruise serves."""
     if not isinstance(spec, dict):
         return spec
     update, scale = spec.get("updateStrategy") or {}, spec.get("scaleStrategy") or {}

@@ -29,7 +29,10 @@ class ReplicaRange(Record):
 
 
 class OtherResource(Record):
-    """An object of an unknown custom kind. It may scale a workload, or have pods that are not checked."""
+    """An object of an unknown custom kind.
+
+    It may scale a workload, or have pods that are not checked.
+    """
 
     group: str
     kind: str

@@ -27,7 +27,7 @@ _JSON: Final = lazy_compile(rb"\s*[{\[]")
 _DUMP: Final = b"==== START logs for "
 _BYTES_SHARE: Final = 16
 _LINES_SHARE: Final = 512
-"""Divisors of the size limit for the bytes and lines of a text, which need more memory than JSON."""
+"""Divisors of the size limit for a text's bytes and lines, which need more memory than JSON."""
 
 
 class Reader:

@@ -96,9 +96,9 @@ def _split(values: Sequence[Any], cls: Any) -> _Column:
     if _is_object(cls):
         fields = {}
         for field in _fields(cls):
-            own = list(map(attrgetter(field.name), values))
-            if own.count(getattr(cls(), field.name)) < len(own):
-                fields[field.encode_name] = _column(own, field.type)
+            column = list(map(attrgetter(field.name), values))
+            if column.count(getattr(cls(), field.name)) < len(column):
+                fields[field.encode_name] = _column(column, field.type)
         if fields:
             return _Column(fields=fields)
     elif get_origin(cls) is tuple:

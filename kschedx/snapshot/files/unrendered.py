@@ -43,7 +43,10 @@ class Unrendered(Record):
 
     @property
     def advice_for_base(self) -> str:
-        return f"Write the output of {' '.join(self.arguments[:2])} to a file, and give that as --base."
+        return (
+            f"Write the output of {' '.join(self.arguments[:2])} to a file, "
+            "and give that as --base."
+        )
 
 
 def split(documents: Iterable[Document]) -> tuple[list[Document], list[Unrendered]]:

@@ -105,7 +105,10 @@ def _own_cluster() -> ResolvedContext:
     except (OSError, UnicodeDecodeError):
         raise KschedxError(
             "no-service-account",
-            f"no context of a kubeconfig, and this pod has no service account in {_SERVICE_ACCOUNT}",
+            (
+                "no context of a kubeconfig, "
+                f"and this pod has no service account in {_SERVICE_ACCOUNT}"
+            ),
             hint="set automountServiceAccountToken: true for the pod",
         ) from None
     return ResolvedContext(

@@ -164,11 +164,11 @@ class Cluster:
         The scheme and host must match. The port must match too, unless the server's TLS certificate
         is verified.
         """
-        own, other = self._address, _address(url, (self._address.scheme,))
-        if other is None or other.hostname != own.hostname:
+        origin, other = self._address, _address(url, (self._address.scheme,))
+        if other is None or other.hostname != origin.hostname:
             return False
-        proved = own.scheme == "https" and not self._target.server.insecure_skip_tls_verify
-        return proved or _port(other) == _port(own)
+        proved = origin.scheme == "https" and not self._target.server.insecure_skip_tls_verify
+        return proved or _port(other) == _port(origin)
 
     def _blocks(self, response: BaseHTTPResponse) -> Generator[bytes, None, None]:
         """Yield the decompressed body in blocks.
@@ -326,7 +326,8 @@ def _client(target: ResolvedContext, login: Login, proxy: SplitResult | None) ->
 def _skip_package_imports(name: str) -> None:
     """Register a package without running its `__init__`, so that only the used modules are loaded.
 
-    That of the official client imports OAuth, WebSockets and more, which takes longer than a question.
+    That of the official client imports OAuth, WebSockets and more, which takes longer than a
+    question.
     """
     if name not in sys.modules and (spec := find_spec(name)) is not None:
         sys.modules[name] = module_from_spec(spec)

@@ -40,7 +40,9 @@ class _Version(Struct, frozen=True):
 
     def may_serve(self, plural: str) -> bool:
         """Return whether the version has this resource, or does not tell its resources."""
-        return self.freshness != "Current" or any(own.resource == plural for own in self.resources)
+        return self.freshness != "Current" or any(
+            resource.resource == plural for resource in self.resources
+        )
 
 
 class _Group(Struct, frozen=True):
@@ -57,7 +59,7 @@ class Discovery(Struct, frozen=True):
 
     @classmethod
     def parse(cls, body: bytes) -> Self | None:
-        """Return the groups in an answer; None if it has none, because every real server has some."""
+        """Return the groups in an answer; None if it has none, as every real server has some."""
         found = msgspec.json.decode(body, type=cls)
         return found if found.groups or found.items else None
 
@@ -82,15 +84,16 @@ class Discovery(Struct, frozen=True):
                 Kind(
                     OtherObject,
                     (own_group,),
-                    own.resource,
-                    own.short_names,
-                    namespaced=own.scope != "Cluster",
+                    resource.resource,
+                    resource.short_names,
+                    namespaced=resource.scope != "Cluster",
                     version=version.version,
-                    manifest_kind=own.response_kind.kind,
+                    manifest_kind=resource.response_kind.kind,
                 )
                 for version in group.versions  # the preferred one is first
-                for own in version.resources
-                if own.response_kind is not None
-                if name in (own.resource, own.response_kind.kind.lower(), *own.short_names)
+                for resource in version.resources
+                if resource.response_kind is not None
+                if name
+                in (resource.resource, resource.response_kind.kind.lower(), *resource.short_names)
             )
             yield from islice(found, 1)

@@ -203,9 +203,13 @@ class Kubeconfig:
     def __init__(self, paths: Sequence[Path]) -> None:
         files = [_read(path) for path in paths]
         self._shown = os.pathsep.join(map(str, paths)) or "no kubeconfig"
-        self._servers = _first((own.name, own.cluster) for file in files for own in file.clusters)
-        self._users = _first((own.name, own.user) for file in files for own in file.users)
-        self._contexts = _first((own.name, own.context) for file in files for own in file.contexts)
+        self._servers = _first(
+            (cluster.name, cluster.cluster) for file in files for cluster in file.clusters
+        )
+        self._users = _first((user.name, user.user) for file in files for user in file.users)
+        self._contexts = _first(
+            (context.name, context.context) for file in files for context in file.contexts
+        )
         self.current = next((f.current_context for f in files if f.current_context), "")
 
     @property

@@ -305,7 +305,8 @@ class Lister:
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
         selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type)
         only = {"fieldSelector": selector} if selector else {}
-        # Like the scheduler itself, read what the server holds in memory; etcd would be much slower.
+        # Like the scheduler itself, read what the server holds in memory; etcd would be much
+        # slower.
         pages = {"limit": PAGE_ITEMS}
         for query in ({**pages, "resourceVersion": 0}, pages, pages, {}):
             try:
@@ -387,8 +388,8 @@ class Lister:
         if kind.type is OtherObject:
             plain = _decoder(dict)(body)
             names = (kind.plural, *kind.short)
-            others = (reduced(kind.api_version, kind.kind, own, names) for own in plain.items)
-            return plain.metadata, {key_of(own): own for own in others if own}
+            others = (reduced(kind.api_version, kind.kind, listed, names) for listed in plain.items)
+            return plain.metadata, {key_of(other): other for other in others if other}
         try:
             if len(body) < _SHORT_BYTES and not (empty := _raw_page(body)).items:
                 return empty.metadata, {}  # most lists are, and a decoder takes long to build

@@ -102,7 +102,7 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
         if len(warned | places) > _MAX_WARNING_REQUESTS:  # all Events of a cluster are slow to scan
             places = {
                 "default",
-                *(own.namespace for own in troubled if _needs_events(own, snapshot)),
+                *(item.namespace for item in troubled if _needs_events(item, snapshot)),
             }
         warned |= places
     if "" in asked or len(asked) >= _MAX_WARNING_REQUESTS:
@@ -113,7 +113,7 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
     if scope.everything or any(isinstance(each, Pod) and each.pending for each in subjects):
         snapshot = _with_lost_nodes(snapshot, lister)
     if scope.everything:
-        subjects += (own for kind in _OWNED for own in snapshot.all(kind).values())
+        subjects += (item for kind in _OWNED for item in snapshot.all(kind).values())
     limit = _MAX_OWNER_KINDS if scope.everything else _MAX_REQUESTS - len(warned)
     snapshot = _with_owners(snapshot, lister, subjects, named, limit, whole=scope.everything)
     if find_kind(word) is BY_TYPE[CronJob] and not snapshot.read(CronJob):
@@ -124,7 +124,7 @@ def with_nearby(snapshot: Snapshot, lister: Lister, scope: EventScope) -> Snapsh
 
 
 def _with_lost_nodes(snapshot: Snapshot, lister: Lister) -> Snapshot:
-    """Add the Events on removed nodes, and the Lease of the last one, which its kubelet may renew."""
+    """Add the Events on removed nodes, and the last one's Lease, which its kubelet may renew."""
     if not snapshot.read(Node):
         return snapshot
     events = (lister.select(_EVENTS, "default", "reason=RemovingNode").objects or {}).values()
@@ -140,8 +140,16 @@ def _with_lost_nodes(snapshot: Snapshot, lister: Lister) -> Snapshot:
 def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
     """Add the FailedCreate Events of workloads that lack pods and have no condition to say why."""
     lacking = short_workloads(snapshot) if snapshot.read(Pod) else []
-    rolling = (own for own in snapshot.all(DaemonSet).values() if own.has_pods_to_update)
-    places = {own.namespace for own in (*lacking, *rolling) if not isinstance(own, ReplicaSet)}
+    rolling = (
+        daemon_set
+        for daemon_set in snapshot.all(DaemonSet).values()
+        if daemon_set.has_pods_to_update
+    )
+    places = {
+        workload.namespace
+        for workload in (*lacking, *rolling)
+        if not isinstance(workload, ReplicaSet)
+    }
     if not places:
         return snapshot
     place = snapshot.only_namespace or ("" if len(places) > 1 else min(places))
@@ -162,14 +170,23 @@ def _subjects(
     if not name:
         return list(troubled)
     if kind is not None and kind.type in (Node, PersistentVolumeClaim, PodDisruptionBudget):
-        named = [own for own in snapshot.all(kind.type).values() if own.name == name]
-        places = {own.namespace for own in named}
-        return [*named, *(own for own in troubled if places & {"", own.namespace})]
+        named = [
+            candidate for candidate in snapshot.all(kind.type).values() if candidate.name == name
+        ]
+        places = {candidate.namespace for candidate in named}
+        return [
+            *named,
+            *(candidate for candidate in troubled if places & {"", candidate.namespace}),
+        ]
     found: list[Object] = []
     starts = {name[:_MAX_NAME_PREFIX]}  # the names of a workload's pods begin with its own
     is_owner = kind is None or kind.type not in _OWNED
     for each in _OWNED:
-        items = [own for own in snapshot.all(each).values() if namespace in ("", own.namespace)]
+        items = [
+            candidate
+            for candidate in snapshot.all(each).values()
+            if namespace in ("", candidate.namespace)
+        ]
         for item in items if is_owner else ():
             if any(owner.name == name for owner in item.metadata.owner_references):
                 starts.add(item.name[:_MAX_NAME_PREFIX])
@@ -192,7 +209,9 @@ def _with_events(
     "" stands for all namespaces. A missing right gets a note only for those that are `asked`.
     """
     waiting: dict[str, list[Object]] = {namespace: [] for namespace in warned}
-    for item in event_subjects((own for own in subjects if isinstance(own, Pod)), snapshot):
+    for item in event_subjects(
+        (subject for subject in subjects if isinstance(subject, Pod)), snapshot
+    ):
         waiting.setdefault(item.namespace, []).append(item)
 
     def read(namespace: str) -> list[ListResult]:
@@ -227,9 +246,9 @@ def _with_events(
 def _read_events(
     lister: Lister, namespace: str, waiting: Sequence[Object], warned: set[str]
 ) -> Iterator[ListResult]:
-    """List the Events of the `waiting` objects of one namespace, and its Warnings if it is `warned`."""
+    """List the Events of a namespace's `waiting` objects, and its Warnings if it is `warned`."""
     # The events of a static pod have another uid than its mirror pod.
-    uids = {"" if MIRROR in own.metadata.annotations else own.metadata.uid for own in waiting}
+    uids = {"" if MIRROR in item.metadata.annotations else item.metadata.uid for item in waiting}
     if len(uids) > _MAX_SELECTED or "" in uids:
         yield lister.select(_EVENTS, namespace, all_pages=True)
         return
@@ -248,10 +267,10 @@ def _read_events(
 
 
 def _needs_events(item: Object, snapshot: Snapshot) -> bool:
-    """Return False for a pod whose status has the scheduler's reason, and whose claims are bound."""
+    """Return False for a pod whose status has the scheduler's reason, and with bound claims."""
     if not isinstance(item, Pod) or item.spec.node_name or not _was_tried(item):
         return True
-    return any(own is not item for own in event_subjects([item], snapshot))
+    return any(subject is not item for subject in event_subjects([item], snapshot))
 
 
 def _was_tried(item: Object) -> bool:
@@ -261,7 +280,10 @@ def _was_tried(item: Object) -> bool:
 
 
 _Reference = tuple[str, str, str]
-"""A kind such as "Ledger.example.com", a namespace and a name. The last two may be empty for any."""
+"""A kind such as "Ledger.example.com", a namespace and a name.
+
+The last two may be empty for any.
+"""
 
 
 def _with_owners(  # noqa: PLR0913 - what the question needs, and what it may cost
@@ -288,12 +310,16 @@ def _with_owners(  # noqa: PLR0913 - what the question needs, and what it may co
     found: dict[str, Object] = {}
     problems: dict[str, str] = {}
     done: set[_Reference] = set()
-    while left := [own for own in wanted if own[0] not in problems and not _covers(done, *own)]:
+    while left := [
+        request for request in wanted if request[0] not in problems and not _covers(done, *request)
+    ]:
         full = left[0][0]
         _, places, names = (
-            set(own) for own in zip(*(r for r in left if r[0] == full), strict=True)
+            set(column) for column in zip(*(r for r in left if r[0] == full), strict=True)
         )
-        place, only = (min(own) if len(own) == 1 and not whole else "" for own in (places, names))
+        place, only = (
+            min(choices) if len(choices) == 1 and not whole else "" for choices in (places, names)
+        )
         kinds = lister.custom_kinds(full)
         if not kinds or len(done) == max_requests:
             why = "there are too many kinds of owners" if kinds else "discovery does not list them"
@@ -317,7 +343,10 @@ def _with_owners(  # noqa: PLR0913 - what the question needs, and what it may co
         snapshot,
         objects={**snapshot.objects, OtherObject: found},
         unread=snapshot.unread | unknown,
-        notes=(*snapshot.notes, *(f"{why}: {join_names(own)}" for why, own in notes.items())),
+        notes=(
+            *snapshot.notes,
+            *(f"{why}: {join_names(resources)}" for why, resources in notes.items()),
+        ),
     )
 
 

@@ -98,8 +98,8 @@ def _request(plugin: ExecConfig, server: Server) -> str:
             content = Path(file).read_bytes()
             cluster["certificate-authority-data"] = base64.b64encode(content).decode()
         cluster.pop("extensions", None)
-        own = (each.extension for each in server.extensions if each.name == _EXTENSION)
-        spec["cluster"] = cluster | {"config": next(own, None)}
+        extensions = (each.extension for each in server.extensions if each.name == _EXTENSION)
+        spec["cluster"] = cluster | {"config": next(extensions, None)}
     request = {"kind": "ExecCredential", "apiVersion": plugin.api_version, "spec": spec}
     return msgspec.json.encode(request).decode()
 

@@ -124,7 +124,7 @@ def _gang_kinds(lister: Lister, listed: _ByType) -> Iterator[kinds.Kind]:
 
 
 def _config_maps(listed: _ByType) -> Iterator[str]:
-    """Yield the names of the ConfigMaps to read: schedulers' settings and the autoscaler's status."""
+    """Yield the names of the ConfigMaps to read: schedulers' settings and autoscaler status."""
     if listed[Queue].objects:
         yield CONFIG_MAP
     if listed[ClusterQueue].objects:
@@ -155,7 +155,10 @@ def _refusal(shown: str, listed: ListResult, tried: Sequence[str]) -> KschedxErr
     if tried:
         return KschedxError(
             "forbidden",
-            f"{shown}: listing {plural} is {reason} in all namespaces, and in {' and '.join(tried)}",
+            (
+                f"{shown}: listing {plural} is {reason} in all namespaces, "
+                f"and in {' and '.join(tried)}"
+            ),
             hint=f"name your namespace with -n NAME, or ask for more: {RIGHTS_HINT}",
         )
     return KschedxError(

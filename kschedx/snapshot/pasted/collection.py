@@ -40,7 +40,7 @@ from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 _NO_TIME: Final = "2000-01-01"
 """The present of a text that has only ages."""
 _READ_KINDS: Final = frozenset(
-    (*(own.kind for own in LAYOUTS), *GENERIC, Event.kind_name, CONTROLLER)
+    (*(layout.kind for layout in LAYOUTS), *GENERIC, Event.kind_name, CONTROLLER)
 )
 _FORMS: Final = {scraps.DESCRIBED: "kubectl describe", scraps.TABLE: "kubectl get"}
 
@@ -71,7 +71,7 @@ class Collection:
             source = Source(document.name, scrap.line)
             if scrap.form != scraps.DATA:
                 self._found.append((scrap, source))
-                for draft in (own for own in scrap.drafts if FLAT in own.damage):
+                for draft in (candidate for candidate in scrap.drafts if FLAT in candidate.damage):
                     self._flat.add(source.file)
                     self._damaged[FLAT].append((f"{source}: {draft.key.kind} {draft.key.name}", []))
                 continue
@@ -97,8 +97,12 @@ class Collection:
         listed = self._builder.namespaces()
         now = self._now(joined.drafts, joined.events)
         inference.complete(joined.drafts, joined.events)
-        drafts = {key: own for key, own in joined.drafts.items() if not joined.is_stored(key)}
-        for key, draft in sorted(drafts.items(), key=lambda own: own[0].kind == "Pod"):
+        drafts = {
+            key: joined_draft
+            for key, joined_draft in joined.drafts.items()
+            if not joined.is_stored(key)
+        }
+        for key, draft in sorted(drafts.items(), key=lambda entry: entry[0].kind == "Pod"):
             self._add(draft, joined.sources[key], now)
         self._add_node_pods(drafts, joined.sources)
         self._add_events(joined.events, now)
@@ -122,18 +126,18 @@ class Collection:
 
     def _without_mentions(self) -> list[tuple[Scrap, Source]]:
         """Return the scraps. Beside rows of events, a lone error is only a quotation in prose."""
-        has_rows = any(own.events for own, _ in self._found if own.form != scraps.MESSAGE)
+        has_rows = any(scrap.events for scrap, _ in self._found if scrap.form != scraps.MESSAGE)
         return [
-            (own, source)
-            for own, source in self._found
-            if not (has_rows and own.form == scraps.MESSAGE)
-            or own.events[0].reason == FAILED_SCHEDULING
+            (scrap, source)
+            for scrap, source in self._found
+            if not (has_rows and scrap.form == scraps.MESSAGE)
+            or scrap.events[0].reason == FAILED_SCHEDULING
         ]
 
     def _lost_events(self, joined: Joiner) -> Iterator[str]:
         """Yield warnings that quote an event which no answer would tell."""
         is_explained = any(pod.pending for pod in self._builder.objects(Pod).values())
-        kept = {key for key, own in joined.drafts.items() if own.kind or is_explained}
+        kept = {key for key, draft in joined.drafts.items() if draft.kind or is_explained}
         kept |= set(filter(joined.is_stored, joined.events))
         told = {row.reason for key in kept for row in joined.events.get(key, ())}
         lost: dict[str, EventRow] = {}
@@ -160,7 +164,7 @@ class Collection:
             for key, draft in drafts.items():
                 times += inference.times_of(draft, events.get(key, []))
         with suppress(ValueError):
-            latest = max(own for own in times if isinstance(own, str) and "1970" < own < "9000")
+            latest = max(time for time in times if isinstance(time, str) and "1970" < time < "9000")
             return datetime.fromisoformat(latest[:19])
         return datetime.fromisoformat(_NO_TIME)
 
@@ -200,7 +204,7 @@ class Collection:
                 self._unknown.setdefault((Pod, pod.key), hidden)
 
     def _add_events(self, events: inference.Events, now: datetime) -> None:
-        rows = ((key, row) for key, own in events.items() for row in own)
+        rows = ((key, row) for key, its_rows in events.items() for row in its_rows)
         for number, ((kind, namespace, name), row) in enumerate(rows):
             event = Event(
                 metadata=ObjectMeta(f"{name}.{number:09}", namespace or "default"),
@@ -218,16 +222,18 @@ class Collection:
         """Say what was recognized."""
         parts = []
         for form, command in _FORMS.items():
-            drafts = (draft for own, _ in self._found if own.form == form for draft in own.drafts)
+            drafts = (
+                draft for scrap, _ in self._found if scrap.form == form for draft in scrap.drafts
+            )
             if counts := Counter(draft.key.kind for draft in drafts):
                 listed = ", ".join(f"{count} {kind[:60]}" for kind, count in counts.items())
                 parts.append(f"{command} ({listed})")
         forms = Counter(scrap.form for scrap, _ in self._found)
-        if count := sum(len(own.events) for own, _ in self._found) - forms[scraps.MESSAGE]:
+        if count := sum(len(scrap.events) for scrap, _ in self._found) - forms[scraps.MESSAGE]:
             parts.append(format_count(count, "event"))
-        lone = [own.events[0].reason for own, _ in self._found if own.form == scraps.MESSAGE]
+        lone = [scrap.events[0].reason for scrap, _ in self._found if scrap.form == scraps.MESSAGE]
         if lone:
-            whose = " of the scheduler" * (set(lone) == {FAILED_SCHEDULING})
+            whose = " of the scheduler" if set(lone) == {FAILED_SCHEDULING} else ""
             parts.append(f"{format_count(len(lone), 'message')}{whose}")
         told = [f"read as text: {join_names(parts) or 'nothing'}"]
         if forms[scraps.OTHER]:
@@ -242,7 +248,9 @@ class Collection:
 
 def _damage(problem: str, objects: list[tuple[str, list[str]]]) -> str:
     """Say in one sentence which objects have this damage, and what is lost."""
-    labels = few_names(list(dict.fromkeys(label for _, own in objects for label in own)))
+    labels = few_names(
+        list(dict.fromkeys(label for _, its_labels in objects for label in its_labels))
+    )
     lost = "more than the pods' states and events" if problem == FLAT else labels or "most of it"
-    others = f", like {format_count(len(objects) - 1, 'other object')}" * (len(objects) > 1)
+    others = f", like {format_count(len(objects) - 1, 'other object')}" if len(objects) > 1 else ""
     return f"{objects[0][0]} {problem}{others}, so kschedx did not read {lost}"

@@ -34,9 +34,9 @@ def read_command(line: str) -> Command | None:
     """Read a line with `kubectl get`, `describe` or `events`; None if it has none of them."""
     if (match := _COMMAND.search(line[:_MAX_LENGTH])) is None:
         return None
-    places = [own.rstrip(".,:") for own in _NAMESPACE.findall(match[1])]
+    places = [found.rstrip(".,:") for found in _NAMESPACE.findall(match[1])]
     rest = _WITH_VALUE.sub("", _NAMESPACE.sub("", match[1])).replace("/", " ").split()
-    _, word, *names = *(own for own in rest if not own.startswith("-")), ""
+    _, word, *names = *(argument for argument in rest if not argument.startswith("-")), ""
     kind, name = find_kind(word), names[0] if names[1:] == [""] else ""
     # In a sentence, any word may follow the kind.
     is_prose = match[0][0] == " " and line[: match.start()][-1:].isalpha() and name.isalpha()

@@ -82,9 +82,9 @@ class Draft(Record):
     def owners(self) -> list[Key]:
         listed = self.metadata.get("ownerReferences", ())
         return [
-            Key(own.get("kind", ""), self.key.namespace, own["name"])
-            for own in listed
-            if "name" in own
+            Key(owner.get("kind", ""), self.key.namespace, owner["name"])
+            for owner in listed
+            if "name" in owner
         ]
 
     @property
@@ -94,8 +94,10 @@ class Draft(Record):
     @property
     def claims(self) -> list[str]:
         """The names of the claims that a pod mounts."""
-        sources = (own.get("persistentVolumeClaim") for own in self.get(unknown.VOLUMES) or ())
-        return [own["claimName"] for own in sources if own]
+        sources = (
+            volume.get("persistentVolumeClaim") for volume in self.get(unknown.VOLUMES) or ()
+        )
+        return [source["claimName"] for source in sources if source]
 
     def get(self, path: str) -> Any:
         """Return a field such as "spec.nodeName"; None if it is not set."""
@@ -106,8 +108,10 @@ class Draft(Record):
 
     def complete_with(self, other: "Draft", *, is_certain: bool) -> None:
         """Take the fields that this draft lacks. They stay unknown if `other` is only a guess."""
-        times = ["creationTimestamp", *["deletionTimestamp"] * (unknown.PHASE in self.unknown)]
-        for path in (*sorted(self.unknown - {""}), *(f"metadata.{own}" for own in times)):
+        times = ["creationTimestamp"]
+        if unknown.PHASE in self.unknown:
+            times.append("deletionTimestamp")
+        for path in (*sorted(self.unknown - {""}), *(f"metadata.{time}" for time in times)):
             is_better = is_certain and path in self.unknown - other.unknown
             if is_better or self.get(path) is None:
                 put(self.value, path, other.get(path))
@@ -134,27 +138,34 @@ def read_described(lines: Sequence[str], *, hint: str, has_end: bool) -> Draft |
     if layout is None:
         return None
     draft = Draft(layout.kind, {"metadata": {"name": found[0].value}})
-    if any(_is_flat(own) for own in found[:-1] if own.label not in cut_after):
+    if any(_is_flat(section) for section in found[:-1] if section.label not in cut_after):
         # Only the values that fit one line and come before anything nested are unambiguous.
-        head = takewhile(lambda own: own.label not in PARENTS, found)
-        found = [own for own in head if own.value and own.label not in _SEVERAL_LINES]
+        head = takewhile(lambda section: section.label not in PARENTS, found)
+        found = [
+            section for section in head if section.value and section.label not in _SEVERAL_LINES
+        ]
         draft.damage[FLAT] = []
-    if any(own.label in GROUP_LABELS for own in found):
+    if any(section.label in GROUP_LABELS for section in found):
         draft.unknown.add(unknown.GROUP)
-    draft.unknown.update([unknown.EVENTS] * (layout is POD and not has_end))
+    if layout is POD and not has_end:
+        draft.unknown.add(unknown.EVENTS)
     _fill(draft, layout, found, _seams(layout, found, has_end=has_end) | cut_after, "")
     return draft
 
 
 def _layout(found: Sequence[Section], hint: str) -> Layout | None:
-    values = {own.label: own.value for own in reversed(found)}
-    layout = next((own for own in LAYOUTS if not values.keys().isdisjoint(own.signs)), None)
+    values = {section.label: section.value for section in reversed(found)}
+    layout = next(
+        (candidate for candidate in LAYOUTS if not values.keys().isdisjoint(candidate.signs)), None
+    )
     if values.keys() & OF_OTHER_KINDS and "Containers" not in values:
         return None
     if layout is not None and layout.kind not in ("Namespace", "CSINode"):
         return GENERIC.get(values.get("Kind", ""), layout)
     # The labels so far are those of many kinds.
-    if found[0].value != unknown.UNNAMED and [own.label for own in found[1:2]] == ["Labels"]:
+    if found[0].value != unknown.UNNAMED and [section.label for section in found[1:2]] == [
+        "Labels"
+    ]:
         hint = hint if hint in OUTSIDE_NAMESPACES else ""
     if "StorageClass" in values:
         hint = CLAIM if "Namespace" in values else hint
@@ -164,7 +175,7 @@ def _layout(found: Sequence[Section], hint: str) -> Layout | None:
         return POD
     elif layout is not None and not (hint and "Namespace" in values):
         return POD if "Namespace" in values else layout
-    return next((own for own in LAYOUTS if own.kind == hint != ""), None)
+    return next((candidate for candidate in LAYOUTS if candidate.kind == hint != ""), None)
 
 
 def _is_flat(section: Section) -> bool:
@@ -179,14 +190,14 @@ def _outline(lines: Sequence[str]) -> tuple[list[Section], dict[str, bool]]:
     """
     marked = {at for at, line in enumerate(lines) if line[-1] in ".…])>-" and CUT.match(line)}
     found = outline([_MARK if at in marked else line for at, line in enumerate(lines)])
-    cut = (own for own in found if _MARK in own.below or SEAM in own.below)
-    return found, {own.label: _MARK in own.below for own in cut}
+    cut = (section for section in found if _MARK in section.below or SEAM in section.below)
+    return found, {section.label: _MARK in section.below for section in cut}
 
 
 def _seams(layout: Layout, found: Sequence[Section], *, has_end: bool) -> dict[str, bool]:
     """Return the labels after which the text does not go on as kubectl's does."""
     places = {row.label: at for at, row in enumerate(layout.rows)}
-    labels = [own.label for own in found]
+    labels = [section.label for section in found]
     seams, start = {} if has_end else {labels[-1]: False}, 0
     for before, label in pairwise((*labels, None)):
         end = len(layout.rows) if label is None else places.get(label)
@@ -202,7 +213,7 @@ def _fill(
     draft: Draft, layout: Layout, found: list[Section], cut_after: dict[str, bool], at: str
 ) -> None:
     """Read the sections into the fields below the path `at`."""
-    by_label = {own.label: own for own in reversed(found)}
+    by_label = {part.label: part for part in reversed(found)}
     draft.unknown.update(at + path for path in layout.hidden)
     if ("Node-Selectors" if at else "Service Account") in by_label:  # of a template, or a pod
         draft.value[RECENT] = True
@@ -218,7 +229,7 @@ def _fill(
             parts, cuts = _outline(section.below)
             if row.label in cut_after:
                 draft.unknown.add(path)
-                cuts = {own.label: False for own in parts[-1:]} | cuts
+                cuts = {last.label: False for last in parts[-1:]} | cuts
             _fill(draft, TEMPLATE, parts, cuts, f"{path}.")
         else:
             _read_row(draft, row, section, at, is_marked=cut_after.get(row.label))
@@ -229,7 +240,7 @@ def _lost_rows(layout: Layout, found: list[Section], cut_after: dict[str, bool])
     lost: dict[Row, bool] = {}
     places = {row.label: at for at, row in enumerate(layout.rows)}
     start, marks = 0, list[bool]()
-    for label in (*(own.label for own in found), None) if cut_after else ():
+    for label in (*(section.label for section in found), None) if cut_after else ():
         end = len(layout.rows) if label is None else places.get(label)
         if end is not None:
             lost |= dict.fromkeys(layout.rows[start:end] if marks else (), any(marks))
@@ -245,14 +256,15 @@ def _read_row(draft: Draft, row: Row, section: Section, at: str, *, is_marked: b
     """
     problem, is_open = "", False
     if is_marked is not None:
-        below = list(takewhile(lambda own: own not in (_MARK, SEAM), section.below))
+        below = list(takewhile(lambda text: text not in (_MARK, SEAM), section.below))
         is_list = row.label in (*_SEVERAL_LINES, *PARENTS, *_LISTS) or bool(below)
         is_open = is_list and section.value != "<none>" and row.label not in _NEVER_OPEN
-        problem, section = CUT_OFF * (is_open and is_marked), section._replace(below=below)
+        problem = CUT_OFF if is_open and is_marked else ""
+        section = section._replace(below=below)
     try:
         row.fill(draft.value, section, at)
     except (ValueError, LookupError):
-        problem, is_open = GARBLED if is_marked is None else CUT_OFF * is_marked, True
+        problem, is_open = GARBLED if is_marked is None else (CUT_OFF if is_marked else ""), True
     if is_open:
         draft.unknown.add(at + row.path.lstrip("+"))
     if problem:

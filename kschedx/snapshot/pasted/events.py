@@ -65,7 +65,8 @@ _ANY_MESSAGE: Final = re.compile(
 )
 _SENTENCE: Final = r"(?:[^.\"`\\]|\\?\"[\w./-]{1,300}\\?\"|\.(?=[\w/]))*+\.{0,2}"
 _WHOLE_MESSAGE: Final = re.compile(
-    rf"{_SENTENCE}(?:,? (?=preemption: |no new claims to deallocate|still not schedulable){_SENTENCE})?"
+    rf"{_SENTENCE}(?:,? (?=preemption: |no new claims to deallocate"
+    rf"|still not schedulable){_SENTENCE})?"
 )
 
 
@@ -123,7 +124,7 @@ def find_message(line: str) -> tuple[str, int] | None:
 
 
 def scheduler_message(text: str) -> str:
-    """Return the message with which the text starts, without the quotation mark or prose after it."""
+    """Return the message that starts the text, without the quotation mark or prose after it."""
     if not text.startswith("0/"):
         return "".join(MESSAGE.findall(text)[:1])
     match = _WHOLE_MESSAGE.match(" ".join(re.sub(rf" {_DOTS},?", " ", text).split()))

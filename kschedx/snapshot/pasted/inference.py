@@ -1,4 +1,4 @@
-"""What follows from a text although no line states it, such as a pod's scheduler from its events."""
+"""What follows from a text that no line states, such as a pod's scheduler from its events."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
@@ -56,7 +56,7 @@ def times_of(draft: Draft, events: Sequence[EventRow]) -> Iterator[str | None]:
     """Yield times that had passed when the object was described."""
     status = draft.value.get("status", {})
     yield from (draft.metadata.get("creationTimestamp"), draft.value.get("renewed"))
-    yield from (own.get("lastHeartbeatTime") for own in status.get("conditions", ()))
+    yield from (condition.get("lastHeartbeatTime") for condition in status.get("conditions", ()))
     if isinstance(created := draft.metadata.get("creationTimestamp"), str):
         age = max((row.first_age or 0 for row in events), default=0)
         yield before(datetime.fromisoformat(created[:19]), -age)
@@ -81,7 +81,7 @@ def complete(drafts: Drafts, events: Events) -> None:
 
 def _settle_doubts(pods: Sequence[Draft]) -> None:
     """Let a pod that only may be Pending count as such only if the text has no other."""
-    waiting = [own for own in pods if own.phase == "Pending"]
+    waiting = [draft for draft in pods if draft.phase == "Pending"]
     for pod in waiting if waiting[1:] else ():
         if unknown.PHASE in pod.unknown:
             pod.value["status"]["phase"] = "Unknown"
@@ -102,7 +102,7 @@ def _complete(draft: Draft, events: Sequence[EventRow], drafts: Drafts) -> None:
         told = [row.reason for row in events if row.reason in ("Suspended", "Resumed")]
         spec.setdefault("suspend", told[-1:] == ["Suspended"])
     elif draft.kind == "Deployment":
-        reasons = [own.get("reason") for own in status.get("conditions", ())]
+        reasons = [condition.get("reason") for condition in status.get("conditions", ())]
         spec["paused"] = "DeploymentPaused" in reasons
     elif draft.kind == "Namespace" and status.get("phase") == "Terminating":
         draft.metadata["deletionTimestamp"] = 0
@@ -127,7 +127,7 @@ def _complete_pod(draft: Draft, events: Sequence[EventRow]) -> None:
         draft.unknown.add(unknown.CONDITIONS)
     for container in spec.get("containers", ()) if unknown.CONTAINERS in draft.unknown else ():
         # A limit would stand in for a request that is only cut off.
-        requests, limits = (container["resources"].get(own, {}) for own in ("requests", "limits"))
+        requests, limits = (container["resources"].get(side, {}) for side in ("requests", "limits"))
         container["resources"]["limits"] = {name: limits[name] for name in requests.keys() & limits}
     if metadata.get("creationTimestamp") is None:  # the pod is at least as old
         ages = [row.first_age for row in events if row.first_age is not None]
@@ -148,10 +148,12 @@ def _complete_phase(draft: Draft, events: Sequence[EventRow]) -> None:
         draft.unknown.add(unknown.PHASE)
     if "phase" in status and unknown.PHASE not in draft.unknown:
         return
-    states = [own["state"] for own in status.get("containerStatuses", ())]
+    states = [container["state"] for container in status.get("containerStatuses", ())]
     is_ready = {"type": "Ready", "status": "True"} in status.get("conditions", ())
-    is_ready = is_ready or any(own.get("ready") for own in status.get("containerStatuses", ()))
-    is_started = any("waiting" not in own for own in states) or any(
+    is_ready = is_ready or any(
+        container.get("ready") for container in status.get("containerStatuses", ())
+    )
+    is_started = any("waiting" not in state for state in states) or any(
         row.reason == "Started" for row in events
     )
     is_started = is_started or is_ready or (not states and "deletionTimestamp" in draft.metadata)
@@ -175,7 +177,10 @@ def _complete_claim(draft: Draft, drafts: Drafts) -> None:
     for dash in re.finditer("-", name[:253]):
         pod = Key("Pod", namespace, name[: dash.start()])
         volumes = drafts[pod].spec.get("volumes", ()) if pod in drafts else ()
-        if any("ephemeral" in own and own["name"] == name[dash.end() :] for own in volumes):
+        if any(
+            "ephemeral" in candidate and candidate["name"] == name[dash.end() :]
+            for candidate in volumes
+        ):
             owner = {"kind": "Pod", "name": pod.name, "uid": pod.uid, "controller": True}
             put(draft.value, unknown.OWNERS, [owner])
 
@@ -185,10 +190,12 @@ def _allow_for_old_kubectl(pods: Iterable[Draft]) -> None:
     for pod in pods:
         pod.unknown.add(unknown.SPREAD)
         bare = [
-            own for own in pod.spec.get("tolerations", ()) if "key" in own and "value" not in own
+            toleration
+            for toleration in pod.spec.get("tolerations", ())
+            if "key" in toleration and "value" not in toleration
         ]
-        for own in bare if all(own["operator"] == "Equal" for own in bare) else ():
-            own["operator"] = "Exists"  # the usual one for a key without a value
+        for entry in bare if all(other["operator"] == "Equal" for other in bare) else ():
+            entry["operator"] = "Exists"  # the usual one for a key without a value
 
 
 def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
@@ -197,15 +204,19 @@ def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
     They stay unknown. Without them, the pod would seem to have got its rules from a webhook.
     """
     specs: dict[Key, Raw] = {}
-    for pod in sorted(pods, key=lambda own: bool(own.spec.get("nodeName"))):
+    for pod in sorted(pods, key=lambda draft: bool(draft.spec.get("nodeName"))):
         listed = pod.spec.get("tolerations", ())
-        written = [own for own in listed if not own.get("key", "").startswith(_BUILT_IN)]
+        written = [
+            toleration
+            for toleration in listed
+            if not toleration.get("key", "").startswith(_BUILT_IN)
+        ]
         for owner in pod.owners:
             above = Key(_ABOVE.get(owner.kind, ""), owner.namespace, owner.name.rpartition("-")[0])
             for key in drafts.keys() & {owner, above}:
                 specs.setdefault(key, pod.spec | {"tolerations": written})
     for key, spec in specs.items():
-        start = "spec.jobTemplate." * (key.kind == "CronJob") + "spec.template.spec."
+        start = ("spec.jobTemplate." if key.kind == "CronJob" else "") + "spec.template.spec."
         for name, value in spec.items():
             if start + name in drafts[key].unknown and name != "containers":
                 put(drafts[key].value, start + name, value)
@@ -238,8 +249,8 @@ def with_written_request(item: Object, lacks: set[str], builder: SnapshotBuilder
 
 def _written_specs(pod: Pod, builder: SnapshotBuilder) -> Iterator[PodSpec]:
     """Yield the specs of the pod's manifests. The only manifest is that of a pod without a name."""
-    if own := builder.objects(Pod).get(pod.key):
-        yield own.spec
+    if stored := builder.objects(Pod).get(pod.key):
+        yield stored.spec
     stem, found = pod.key.rpartition("-")[0], list[Workload | None]()
     for kind in kinds.WORKLOADS:
         if pod.name == unknown.UNNAMED:
@@ -253,14 +264,16 @@ def _written_specs(pod: Pod, builder: SnapshotBuilder) -> Iterator[PodSpec]:
 
 def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events) -> None:
     """Give an unbound claim to the pods that it names, or else to the only one that waits."""
-    unbound = [own for own in claims if own.phase == "Pending"]
-    lacking = [own for own in pods if unknown.VOLUMES in own.unknown and not own.claims]
-    told = {own.key: " ".join(row.message for row in events.get(own.key, ())) for own in lacking}
-    waiting = [own.key for own in lacking if re.search(WAITS_FOR_CLAIM, told[own.key])]
-    by_key = {own.key: own for own in lacking}
+    unbound = [draft for draft in claims if draft.phase == "Pending"]
+    lacking = [draft for draft in pods if unknown.VOLUMES in draft.unknown and not draft.claims]
+    told = {
+        draft.key: " ".join(row.message for row in events.get(draft.key, ())) for draft in lacking
+    }
+    waiting = [draft.key for draft in lacking if re.search(WAITS_FOR_CLAIM, told[draft.key])]
+    by_key = {draft.key: draft for draft in lacking}
     for claim in unbound:
         _, namespace, name = claim.key
-        users = [Key("Pod", namespace, own) for own in claim.value.get(USERS, ())]
+        users = [Key("Pod", namespace, user) for user in claim.value.get(USERS, ())]
         is_only = len(unbound) == len(waiting) == 1 and waiting[0].namespace == namespace
         if is_only and (not users or waiting[0].name == unknown.UNNAMED):
             users = waiting
@@ -270,9 +283,9 @@ def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events)
 
 
 def _pin_daemon_pods(pods: Iterable[Draft], nodes: Sequence[Draft]) -> None:
-    """Tie a DaemonSet's waiting pod to the only selected node that lacks a pod of that DaemonSet."""
+    """Tie a DaemonSet's waiting pod to the only selected node that lacks such a pod."""
     unplaced = (pod for pod in pods if not pod.spec.get("nodeName"))
-    waiting = {own: pod for pod in unplaced for own in pod.owners if own.kind == "DaemonSet"}
+    waiting = {key: pod for pod in unplaced for key in pod.owners if key.kind == "DaemonSet"}
     served = {
         (row[0], row[1].rpartition("-")[0], node.metadata["name"])
         for node in (nodes if waiting else ())
@@ -281,7 +294,7 @@ def _pin_daemon_pods(pods: Iterable[Draft], nodes: Sequence[Draft]) -> None:
     for owner, pod in islice(waiting.items(), _MAX_PINNED):
         wanted = pod.spec.get("nodeSelector", {}).items()
         selected = (
-            own.key.name for own in nodes if wanted <= own.metadata.get("labels", {}).items()
+            draft.key.name for draft in nodes if wanted <= draft.metadata.get("labels", {}).items()
         )
         free = [name for name in selected if (owner.namespace, owner.name, name) not in served]
         if len(free) == 1:

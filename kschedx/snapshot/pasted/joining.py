@@ -43,7 +43,7 @@ class Joiner:
         self._answers: dict[Hashable, Key] = {}
         self._places = dict(self._stated_places())
         commands = {scrap.command.namespace for scrap, _ in found} - {_SYSTEM}
-        stated = (own.key.namespace for scrap, _ in found for own in scrap.drafts)
+        stated = (draft.key.namespace for scrap, _ in found for draft in scrap.drafts)
         places = {*stated, *commands, *self._places.values()} - {""}
         # A list of the system's pods says nothing about the namespace of the others.
         places = places - {_SYSTEM} or places - {scrap.command.namespace for scrap, _ in found}
@@ -64,15 +64,15 @@ class Joiner:
         """Yield names with their namespaces, the most reliable last."""
         for scrap, _ in self._found:
             named = subjects.named_in(subjects.kind_of_events(scrap.events), scrap.events)
-            names = (scrap.command.name, *(own.key.name for own in scrap.drafts))
+            names = (scrap.command.name, *(member.key.name for member in scrap.drafts))
             pairs = [(name, scrap.command.namespace) for name in names]
-            for row in (own for own in scrap.events if own.name):
+            for row in (event for event in scrap.events if event.name):
                 pairs.append(
                     (row.name, row.namespace or scrap.command.namespace or _namespace_in(row))
                 )
             pairs += [(named.name, named.namespace)] if named else []
             yield from (pair for pair in pairs if all(pair) and pair[0] != UNNAMED)
-        for draft in (own for scrap, _ in self._found for own in scrap.drafts):
+        for draft in (member for scrap, _ in self._found for member in scrap.drafts):
             keys = (*draft.owners, draft.key)
             yield from ((k.name, k.namespace) for k in keys if k.namespace and k.name != UNNAMED)
         for pod in self._builder.objects(Pod).values():
@@ -88,10 +88,12 @@ class Joiner:
 
     def _add_drafts(self) -> None:
         """Keep one draft of each object: a description before a row, and else the last one."""
-        drafts = [(own, *pair) for pair in self._found for own in pair[0].drafts]
-        flat = {source.file for own, _, source in drafts if FLAT in own.damage}
-        owners = {(key.kind, key.name) for own, _, _ in drafts for key in own.owners}
-        drafts.sort(key=lambda own: (own[0].key.name == UNNAMED, own[1].form == scraps.DESCRIBED))
+        drafts = [(member, *pair) for pair in self._found for member in pair[0].drafts]
+        flat = {source.file for member, _, source in drafts if FLAT in member.damage}
+        owners = {(key.kind, key.name) for member, _, _ in drafts for key in member.owners}
+        drafts.sort(
+            key=lambda entry: (entry[0].key.name == UNNAMED, entry[1].form == scraps.DESCRIBED)
+        )
         for draft, scrap, source in drafts:
             if source.file in flat and draft.kind != "Pod":
                 continue
@@ -117,7 +119,7 @@ class Joiner:
             return True
         if key.kind == "Pod":
             return bool(scrap.events) or draft.phase == "Pending"
-        others = [own for own in self.drafts if own[:2] == key[:2]]
+        others = [other for other in self.drafts if other[:2] == key[:2]]
         is_part = key.kind in ("Node", CLAIM, "LimitRange") or any(
             row.type == "Warning" for row in scrap.events
         )
@@ -149,11 +151,11 @@ class Joiner:
         question = kind, place, name, is_placed, ends_other
         if question not in self._answers:
             found = [
-                own
-                for own in self._candidates(kind, is_placed=is_placed)
-                if (place in ("", own.namespace) or not own.namespace)
-                and own.name.startswith(name)  # describe takes the start of a name
-                and not (ends_other and own in self._described)
+                key
+                for key in self._candidates(kind, is_placed=is_placed)
+                if (place in ("", key.namespace) or not key.namespace)
+                and key.name.startswith(name)  # describe takes the start of a name
+                and not (ends_other and key in self._described)
             ]
             only = found[0] if len(found) == 1 else None
             self._answers[question] = only or self._key(kind, place, name or UNNAMED)
@@ -164,15 +166,15 @@ class Joiner:
 
         `is_placed` is whether its events show a pod on a node; None if it has no events.
         """
-        drafts = [own for own in self.drafts.values() if own.kind == kind]
+        drafts = [draft for draft in self.drafts.values() if draft.kind == kind]
         if kind not in ("Pod", CLAIM):
-            return [own.key for own in drafts]
-        waiting = [own for own in drafts if own.phase in ("", "Pending")]
+            return [draft.key for draft in drafts]
+        waiting = [draft for draft in drafts if draft.phase in ("", "Pending")]
         if kind == "Pod" and is_placed is not None:
-            fitting = [own for own in waiting if _may_be(own, is_placed=is_placed)]
+            fitting = [draft for draft in waiting if _may_be(draft, is_placed=is_placed)]
             waiting = fitting if fitting or is_placed else waiting
-        keys = dict.fromkeys((*(own.key for own in waiting), *self._waiting_in_files(kind)))
-        cut = [own.key for own in drafts if unknown.EVENTS in own.unknown]
+        keys = dict.fromkeys((*(draft.key for draft in waiting), *self._waiting_in_files(kind)))
+        cut = [draft.key for draft in drafts if unknown.EVENTS in draft.unknown]
         return [key for key in keys if key in self._described] or list(keys) or cut
 
     def _waiting_in_files(self, kind: str) -> Iterator[Key]:
@@ -181,27 +183,27 @@ class Joiner:
             pods = self._builder.objects(Pod).values()
             yield from (Key(kind, pod.namespace, pod.name) for pod in pods if pod.pending)
             return
-        for pod in (own for own in self.drafts.values() if own.kind == "Pod"):
+        for pod in (draft for draft in self.drafts.values() if draft.kind == "Pod"):
             keys = (Key(kind, pod.key.namespace, name) for name in pod.claims)
             yield from (key for key in keys if key not in self.drafts and pod.phase != "Running")
 
     def _add_events(self, scrap: Scrap, source: Source) -> None:
         """Find the object of each event. A reason shows if a row is from other output."""
-        own = scrap.drafts[0] if scrap.drafts else None
-        kind = own.kind if own else subjects.kind_of_events(scrap.events) or scrap.command.kind
+        first = scrap.drafts[0] if scrap.drafts else None
+        kind = first.kind if first else subjects.kind_of_events(scrap.events) or scrap.command.kind
         nameless: dict[str, list[EventRow]] = {}
         for row in scrap.events:
             if row.name:
                 place = row.namespace or scrap.command.namespace
                 self._keep(self._key(row.kind, place, row.name), [row], source)
                 continue
-            if own is None or own.kind:  # a custom resource may have any reason
+            if first is None or first.kind:  # a custom resource may have any reason
                 kind = subjects.kind_of_event(row) or kind
             nameless.setdefault(kind, []).append(row)
         for kind, rows in nameless.items():
-            if own is not None and own.kind == kind:
-                key = own.key._replace(kind=CONTROLLER)
-                self._keep(key if key in self.drafts else own.key, rows, source)
+            if first is not None and first.kind == kind:
+                key = first.key._replace(kind=CONTROLLER)
+                self._keep(key if key in self.drafts else first.key, rows, source)
             else:
                 self._keep(self._subject(kind, scrap, rows), rows, source)
 
@@ -210,18 +212,20 @@ class Joiner:
         above = Key("Deployment", key.namespace, key.name.rpartition("-")[0])
         for row in rows:
             is_refusal = (key.kind, row.reason) == ("ReplicaSet", FAILED_CREATE)
-            own = above if is_refusal and key not in self.drafts and above in self.drafts else key
-            self.events.setdefault(own, []).append(row)
-            self.sources.setdefault(own, source)
+            target = (
+                above if is_refusal and key not in self.drafts and above in self.drafts else key
+            )
+            self.events.setdefault(target, []).append(row)
+            self.sources.setdefault(target, source)
 
     def _add_subjects(self) -> None:
         """Make drafts of the objects that only events show."""
-        rows = [row for own in self.events.values() for row in own]
+        rows = [row for event in self.events.values() for row in event]
         deleted = {match[1] for row in rows if (match := _DELETED.match(row.message))}
         listed = {key.kind for key in self.drafts if key not in self._described}
         has_pods = self._has_objects or any(key.kind == "Pod" for key in self.drafts)
         mounted = set(self._waiting_in_files(CLAIM))
-        for key, own in sorted(self.events.items(), key=lambda pair: pair[0].name == UNNAMED):
+        for key, its_rows in sorted(self.events.items(), key=lambda pair: pair[0].name == UNNAMED):
             if key in self.drafts or self.is_stored(key) or key.name in deleted:
                 continue
             if key.kind != "Pod":
@@ -231,17 +235,17 @@ class Joiner:
             else:
                 is_written = f"{key.namespace}/{key.name}" in self._builder.objects(Pod)
                 is_new = not (self._has_objects if is_written else has_pods)
-            if is_new and (draft := subjects.draft_of_events(key, own)):
+            if is_new and (draft := subjects.draft_of_events(key, its_rows)):
                 self.drafts[key] = draft
         self._drop_namesakes()
 
     def _drop_namesakes(self) -> None:
         """Leave out a pod without a name, which may be any other, unless only it is stuck."""
         pods = [key for key in {*self.drafts, *self.events} if key.kind == "Pod"]
-        waiting = {key for key, own in self.drafts.items() if own.phase in ("", "Pending")}
+        waiting = {key for key, draft in self.drafts.items() if draft.phase in ("", "Pending")}
         pods = [key for key in pods if key in waiting or self.is_stored(key)]
         stuck = {key for key in pods if subjects.shows_pending(self.events.get(key, ()))}
-        for key in sorted(own for own in pods if own.name == UNNAMED):
+        for key in sorted(pod_key for pod_key in pods if pod_key.name == UNNAMED):
             if pods[1:] and stuck != {key}:
                 del self.drafts[key]
                 stuck.discard(key)

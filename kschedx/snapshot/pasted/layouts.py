@@ -32,13 +32,19 @@ class Layout(NamedTuple):
 
 
 def _short_annotations(section: Section) -> dict[str, str]:
-    """Read the annotations that fit on their line. Longer ones are shortened, and may be manifests."""
+    """Read the annotations that fit on their line.
+
+    Longer ones are shortened, and may be manifests.
+    """
     found, inside, before = {}, 0, section.value
-    for own in (section.value, *section.below):
-        depth = len(own) - len(own.lstrip())
-        inside = depth if before.endswith(":") and not inside else inside * (depth >= inside)
-        before = own
-        if not inside and (match := re.fullmatch(r"([\w./-]+)(?:: |=)([^{]*)", own.strip())):
+    for row_text in (section.value, *section.below):
+        depth = len(row_text) - len(row_text.lstrip())
+        if before.endswith(":") and not inside:
+            inside = depth
+        elif depth < inside:
+            inside = 0
+        before = row_text
+        if not inside and (match := re.fullmatch(r"([\w./-]+)(?:: |=)([^{]*)", row_text.strip())):
             found[match[1]] = match[2]
     return found
 
@@ -46,16 +52,16 @@ def _short_annotations(section: Section) -> dict[str, str]:
 def _node_conditions(section: Section) -> list[Raw]:
     """Read the rows that have their times. Other lines continue a message."""
     return [
-        _NODE_CONDITION(own)
-        for own in section.rows
-        if re.search(r"\d [+-]\d{4} +\w{3}, .{26}", own)
+        _NODE_CONDITION(row)
+        for row in section.rows
+        if re.search(r"\d [+-]\d{4} +\w{3}, .{26}", row)
     ]
 
 
 def _node_pods(section: Section) -> Raw:
     """Read the table of a node's pods: the namespace, name, cpu and memory of each."""
     found = [(row[0], row[1], row[2], row[6]) for row in map(str.split, section.rows)]
-    for amount in {own for row in found for own in row[2:]}:
+    for amount in {cell for row in found for cell in row[2:]}:
         sections.quantity(amount)
     if section.value != f"({len(found)} in total)":
         raise ValueError("rows are missing")
@@ -64,7 +70,9 @@ def _node_pods(section: Section) -> Raw:
 
 def _allocated(section: Section) -> Raw:
     """Read the sum of the requests of each resource, and its share of the node in percent."""
-    found = (re.match(r" *([a-z]\S*) +(\S+)(?: \((\d{1,4})%\))?", own) for own in section.below)
+    found = (
+        re.match(r" *([a-z]\S*) +(\S+)(?: \((\d{1,4})%\))?", row_text) for row_text in section.below
+    )
     return {row[1]: (sections.quantity(row[2]), int(row[3] or 0)) for row in found if row}
 
 
@@ -89,7 +97,7 @@ def _default_class(section: Section) -> dict[str, str]:
 def _topology(section: Section) -> Raw:
     """Read a selector in the generic form, which changes the case of a key without a domain."""
     (part,) = sections.outline(section.below)
-    found = (sections.matched(r"(\S+/\S+): +(\S+)", own) for own in part.items)
+    found = (sections.matched(r"(\S+/\S+): +(\S+)", item) for item in part.items)
     return {"matchLabels": {match[1]: match[2] for match in found}}
 
 
@@ -165,7 +173,7 @@ _OWNERS: Final = sections.series(
 _METADATA: Final = fields(
     Row("Creation Timestamp", "creationTimestamp"),
     Row("Deletion Timestamp", "deletionTimestamp"),
-    Row("Finalizers", "finalizers", lambda own: own.items),
+    Row("Finalizers", "finalizers", lambda section: section.items),
     Row("Generation", "generation", number),
     Row("Owner References", "ownerReferences", _OWNERS),
 )
@@ -287,7 +295,12 @@ _VOLUME: Final = (
     Row("Reclaim Policy", "spec.persistentVolumeReclaimPolicy"),
     *_ACCESS,
     Row("Capacity", "spec.capacity.storage", sections.amount),
-    Row("Node Affinity", unknown.VOLUME_NODES, lambda own: _AFFINITY(own) or None, always=True),
+    Row(
+        "Node Affinity",
+        unknown.VOLUME_NODES,
+        lambda section: _AFFINITY(section) or None,
+        always=True,
+    ),
     Row("Source", "spec", pods.volume_source),
 )
 _CLAIM: Final = (
@@ -411,10 +424,10 @@ FAMILIES: Final = {
     "StorageClass": {CLAIM, "PersistentVolume"},
     **{label: {"workload"} for label in _WORKLOAD_SIGNS},
     **{
-        label: {own.kind}
-        for own in LAYOUTS
-        if own.kind in ("Pod", "Node", CLAIM, "PersistentVolume")
-        for label in own.signs
+        label: {layout.kind}
+        for layout in LAYOUTS
+        if layout.kind in ("Pod", "Node", CLAIM, "PersistentVolume")
+        for label in layout.signs
     },
 }
 """For a label, what it can describe. Two labels without a common family are of two objects."""

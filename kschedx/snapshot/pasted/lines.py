@@ -11,7 +11,8 @@ FENCE: Final = "```"
 """The line that stands for any border of a block of code."""
 CUT: Final = re.compile(
     r"(?i)\s*(?:#\s*)?(?:[\[(<]? ?(?:\.{2,}|…+) ?[\])>]?"
-    r"|[-\[(<.… ]{1,9}[a-z ]{0,20}(?:snip|cut|omitted|truncated|redacted|removed)[a-z ]{0,30}[-\])>.… ]{1,9})$"
+    r"|[-\[(<.… ]{1,9}[a-z ]{0,20}(?:snip|cut|omitted|truncated|redacted"
+    r"|removed)[a-z ]{0,30}[-\])>.… ]{1,9})$"
 )
 """Pattern of a line that stands for lines that were left out, such as "..." or "<snip>"."""
 _COLOURS: Final = re.compile(r"(?:\x1b|\^\[|␛)\[[0-9;?]{0,40}[A-Za-z]")
@@ -22,7 +23,8 @@ _OUTPUT: Final = re.compile(
 )
 _MARKDOWN_ROW: Final = re.compile(r"(?m)^ {0,3}\| ?(.*)\| ?$")
 _FENCES: Final = re.compile(
-    r"(?m)^[ \t]{0,12}(?:(?:`{3,9}|~~~)[\w-]{0,20} ?$|```|`(?=[A-Z]))|```|</?(?:pre|code)>|\{(?:code|noformat)\}"
+    r"(?m)^[ \t]{0,12}(?:(?:`{3,9}|~~~)[\w-]{0,20} ?$|```|`(?=[A-Z]))|```"
+    r"|</?(?:pre|code)>|\{(?:code|noformat)\}"
 )
 _PROSE_BEFORE: Final = re.compile(
     r"^[^`]*```(?=(?:Name|Events): |Events:$|NAME(?:SPACE)? |LAST SEEN)"
@@ -45,7 +47,8 @@ _REPLACED: Final = {
     "&#39;": "'",
 }
 _OWN_LINE: Final = re.compile(
-    r" *(?:Normal|Warning) +[A-Z]| *[A-Z][\w -]{0,50}:(?:  |$)|\S+ +(?:\S+ +)?(?:Normal|Warning) |[$#] |```"
+    r" *(?:Normal|Warning) +[A-Z]| *[A-Z][\w -]{0,50}:(?:  |$)"
+    r"|\S+ +(?:\S+ +)?(?:Normal|Warning) |[$#] |```"
     r"|Mounting \w+: |Output: |\[?[\w.-]+@[\w.-]+[: ]\S{0,80}[$#]"
 )
 """Pattern of the start of a line that is not the rest of the line before."""
@@ -67,7 +70,7 @@ _WIDEST: Final = 320
 
 
 def clean_lines(text: str) -> dict[int, str]:
-    """Return the lines by number, without colours, quotation marks, tabs and a terminal's breaks."""
+    """Return the lines by number, without colours, quotation marks, tabs and soft breaks."""
     for old, new in _REPLACED.items():
         if old[0] in text:
             text = text.replace(old, new)
@@ -120,7 +123,7 @@ def _unwrapped(lines: list[str]) -> Iterable[tuple[int, str]]:
         # Copying drops the spaces at the end of a row.
         if width - 1 <= len(before) <= width and line and not _OWN_LINE.match(line):
             has_space = len(before) < width or _are_two_words(before, line)
-            joined[-1][1].append(" " * has_space + line)
+            joined[-1][1].append((" " if has_space else "") + line)
         else:
             joined.append((number, [line]))
     return ((number, "".join(parts)) for number, parts in joined)

@@ -22,7 +22,9 @@ def most_allocatable(node: Draft) -> dict[str, str]:
     """Return the most that a node may have, so that nothing is rejected for an unknown amount."""
     shares = node.value.get(ALLOCATED, {}).items()  # kubectl rounds a percentage down
     bounds = {
-        own: exact(own, amount(own, used) * 100 // part) for own, (used, part) in shares if part
+        resource: exact(resource, amount(resource, used) * 100 // part)
+        for resource, (used, part) in shares
+        if part
     }
     return {**_PLENTY, **bounds, **(node.get(unknown.ALLOCATABLE) or {})}
 
@@ -50,13 +52,17 @@ class NodeTables:
         name, totals = node.key.name, node.value.get(ALLOCATED, {})
         listed = {"cpu", "memory"} if unknown.NODE_PODS in node.value else set()
         asked = (self._asked if listed else {*self._asked, "cpu", "memory"}) - listed
-        left = Counter({own: amount(own, totals[own][0]) for own in asked & totals.keys()})
+        left = Counter(
+            {resource: amount(resource, totals[resource][0]) for resource in asked & totals.keys()}
+        )
         if not listed:  # the totals include the pods that are known to run there
             left -= sum(map(_requests, self._by_node.get(name, ())), Counter[str]())
-        for namespace, own, cpu, memory in node.value.get(unknown.NODE_PODS, {}).get("rows", ()):
-            key, requests = f"{namespace}/{own}", (("cpu", cpu), ("memory", memory))
+        for namespace, pod_name, cpu, memory in node.value.get(unknown.NODE_PODS, {}).get(
+            "rows", ()
+        ):
+            key, requests = f"{namespace}/{pod_name}", (("cpu", cpu), ("memory", memory))
             if (pod := self._known.get(key)) is None:
-                yield self._pod(ObjectMeta(own, namespace, unknown.UID + key), name, requests)
+                yield self._pod(ObjectMeta(pod_name, namespace, unknown.UID + key), name, requests)
                 continue
             left -= _requests(pod)
             lacks = self._unknown.get((Pod, key), ())
@@ -68,7 +74,9 @@ class NodeTables:
             elif lacks and pod.spec.resources is None:  # sidecars and overhead are not described
                 more = Counter({r: amount(r, shown) for r, shown in requests}) - _requests(pod)
                 yield pod.with_spec(overhead={r: exact(r, rest) for r, rest in more.items()})
-        if rests := tuple((own, exact(own, rest)) for own, rest in sorted((+left).items())):
+        if rests := tuple(
+            (resource, exact(resource, rest)) for resource, rest in sorted((+left).items())
+        ):
             yield self._pod(
                 ObjectMeta(f"pods-of-{name}", "unknown", unknown.UID + name), name, rests
             )
@@ -80,7 +88,9 @@ class NodeTables:
 
 @lru_cache(maxsize=4096)
 def _spec(priority: int, requests: tuple[tuple[str, str], ...]) -> PodSpec:
-    resources = ResourceRequirements({name: own for name, own in requests if own != "0"})
+    resources = ResourceRequirements(
+        {name: quantity for name, quantity in requests if quantity != "0"}
+    )
     return PodSpec(containers=(Container(resources=resources),), priority=priority)
 
 
@@ -94,4 +104,4 @@ def _requests(pod: Pod) -> Counter[str]:
 
 def _amounts(container: Container) -> Counter[str]:
     stated = container.resources.limits | container.resources.requests
-    return Counter({name: amount(name, own) for name, own in stated.items()})
+    return Counter({name: amount(name, quantity) for name, quantity in stated.items()})

@@ -22,10 +22,12 @@ _SOURCES: Final = {
     "AzureDisk": "azureDisk",
     "PortworxVolume": "portworxVolume",
     "vSphereVolume": "vsphereVolume",
-} | {own: own.lower() for own in ("Projected", "FC", "Image", "CSI", "Cinder", "ISCSI", "RBD")}
+} | {
+    title: title.lower() for title in ("Projected", "FC", "Image", "CSI", "Cinder", "ISCSI", "RBD")
+}
 """The field of each type of volume."""
 _SOURCE: Final = fields(
-    Row("Type", "type", lambda own: _SOURCES.get(own.value.partition(" ")[0])),
+    Row("Type", "type", lambda section: _SOURCES.get(section.value.partition(" ")[0])),
     Row("ClaimName", "claimName"),
     Row("StorageClass", "volumeClaimTemplate.spec.storageClassName"),
     Row("Reference", "reference"),
@@ -47,7 +49,7 @@ resources: Final = fields(
     Row("Requests", "requests", sections.quantities), Row("Limits", "limits", sections.quantities)
 )
 _CONTAINER: Final = fields(
-    Row("Image", "image", lambda own: own.value, always=True),
+    Row("Image", "image", lambda section: section.value, always=True),
     *(Row(label, "ports", text) for label in ("Port", "Ports")),
     *(Row(label, "hosts", text) for label in ("Host Port", "Host Ports")),
 )
@@ -57,8 +59,8 @@ _STATE: Final = fields(
     Row("Exit Code", "exitCode", number),
 )
 _STATUS: Final = fields(
-    Row("State", "state", lambda own: {own.value.lower(): _STATE(own)}),
-    Row("Last State", "lastState", lambda own: {own.value.lower(): _STATE(own)}),
+    Row("State", "state", lambda section: {section.value.lower(): _STATE(section)}),
+    Row("Last State", "lastState", lambda section: {section.value.lower(): _STATE(section)}),
     Row("Ready", "ready", flag),
     Row("Restart Count", "restartCount", number),
 )
@@ -87,10 +89,15 @@ def _container(section: Section) -> Raw:
 
 def container_statuses(section: Section) -> list[Raw]:
     """Read the status of each container that has one."""
-    found = ({"name": own.label, **_STATUS(own)} for own in sections.outline(section.below))
+    found = (
+        {"name": container.label, **_STATUS(container)}
+        for container in sections.outline(section.below)
+    )
     # Without the line on readiness, a container that has finished would seem to be unfinished.
     return [
-        own for own in found if "state" in own and ("ready" in own or "waiting" in own["state"])
+        status
+        for status in found
+        if "state" in status and ("ready" in status or "waiting" in status["state"])
     ]
 
 
@@ -108,19 +115,27 @@ volumes: Final = named(volume_source)
 
 def tolerations(section: Section) -> list[Raw]:
     """Read lines such as "gpu=true:NoSchedule" and "spot:NoExecute op=Exists for 300s"."""
-    found = map(_TOLERATION, section.items or [""] * (section.value != "<none>"))
-    return [{"operator": "Equal" if "key" in own else "Exists"} | own for own in found]
+    without_items = [] if section.value == "<none>" else [""]
+    found = map(_TOLERATION, section.items or without_items)
+    return [
+        {"operator": "Equal" if "key" in toleration else "Exists"} | toleration
+        for toleration in found
+    ]
 
 
 def pod_conditions(section: Section) -> list[Raw]:
     """Read the conditions. PodScheduled=False is left out: an event gives it with its message."""
     found = conditions(section)
-    return [own for own in found if (own["type"], own["status"]) != ("PodScheduled", "False")]
+    return [
+        condition
+        for condition in found
+        if (condition["type"], condition["status"]) != ("PodScheduled", "False")
+    ]
 
 
 def names(section: Section) -> list[str]:
     """Read the names of pods, each on its own line."""
-    return [own for own in section.items if re.fullmatch(r"[a-z0-9][a-z0-9.-]*", own)]
+    return [item for item in section.items if re.fullmatch(r"[a-z0-9][a-z0-9.-]*", item)]
 
 
 def node_name(section: Section) -> str:

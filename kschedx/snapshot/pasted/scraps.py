@@ -22,7 +22,14 @@ _LABEL: Final = re.compile(r" *([A-Z][\w -]{0,60}):(?: |$)")
 _SECTION: Final = re.compile(r" *[A-Z][\w -]{0,60}:(?:  |$)|Name: ")
 """Pattern of a label as kubectl aligns it. Messages have colons too, but with one space."""
 _KNOWN: Final = frozenset(
-    {"Events", *(label for own in LAYOUTS for label in (*own.signs, *(r.label for r in own.rows)))}
+    {
+        "Events",
+        *(
+            label
+            for layout in LAYOUTS
+            for label in (*layout.signs, *(r.label for r in layout.rows))
+        ),
+    }
 )
 _PLAIN_TABLE: Final = re.compile(r" *(Resource +Used +Hard|Type +Resource +Min +Max .*)")
 """Pattern of the headings in quotas and limit ranges, whose rows are not indented."""
@@ -168,9 +175,8 @@ class Scanner:
         scrap, is_inner = self._scrap(DESCRIBED), line.startswith(" ")
         self._at = self._next(self._at + 1)
         # An editor often strips or adds the indentation of the first line alone.
-        margin = (
-            " " * indentation(self._lines[self._at]) * bool(_LABEL.match(self._lines[self._at]))
-        )
+        second = self._lines[self._at]
+        margin = " " * indentation(second) if _LABEL.match(second) else ""
         draft = self._object([line.lstrip(" \"'")], self._body(margin), scrap)
         if draft is None:
             is_known = kind_of_events(scrap.events)
@@ -178,7 +184,7 @@ class Scanner:
         if draft.kind == "ResourceQuota" and is_inner and self._namespace:
             draft.metadata.setdefault("namespace", self._namespace)
         else:
-            self._namespace = draft.key.name * (draft.kind == "Namespace")
+            self._namespace = draft.key.name if draft.kind == "Namespace" else ""
         if not draft.key.name.startswith(self._command.name):  # it is another command's output
             self._command = Command(self._command.namespace)
         return scrap
@@ -206,11 +212,11 @@ class Scanner:
 
     def _object(self, lines: list[str], body: Iterable[str], scrap: Scrap) -> Draft | None:
         """Add an object and its events to a scrap."""
-        for own in body:
-            if own.startswith(LOOSE) and own != SEAM and len(lines[-1]) >= _WRAPPED:
-                lines[-1] += f" {own.lstrip()}"
+        for body_line in body:
+            if body_line.startswith(LOOSE) and body_line != SEAM and len(lines[-1]) >= _WRAPPED:
+                lines[-1] += f" {body_line.lstrip()}"
             else:
-                lines.append(own)
+                lines.append(body_line)
         end = self._lines[self._at].strip()
         has_end = end.startswith("Events:")
         self._at += has_end
@@ -264,10 +270,10 @@ class Scanner:
             self._at = self._next(self._at)
             if is_piece and indentation(lines[self._at]) < len(margin):
                 return
-            if (own := self._outer_line(margin, before, labels, after_gap=not line)) is None:
+            if (outer := self._outer_line(margin, before, labels, after_gap=not line)) is None:
                 return
-            yield from own.split("\n")
-            before = own.rpartition("\n")[2]
+            yield from outer.split("\n")
+            before = outer.rpartition("\n")[2]
 
     @staticmethod
     def _is_own_event(line: str, margin: str) -> bool:
@@ -275,16 +281,21 @@ class Scanner:
         return indentation(line) <= len(margin) + _ROW_DEPTH and events.read_event(line) is not None
 
     def _after_environment(self, line: str) -> Iterator[str]:
-        """Pass over the variables of a container. Yield a cut if the text does not go on as usual."""
+        """Pass over the variables of a container.
+
+        Yield a cut if the text does not go on as usual.
+        """
         start = self._at
         self._skip_environment()
         passed = self._lines[start + 1 : self._at]
         if not self._lines[self._at].lstrip().startswith("Mounts:"):
             ends = (
-                at for at, own in enumerate(passed) if own and indentation(own) <= indentation(line)
+                at
+                for at, text in enumerate(passed)
+                if text and indentation(text) <= indentation(line)
             )
             self._at = start + 1 + next(ends, len(passed))
-        elif any(own.lstrip().startswith("Image:") for own in passed):
+        elif any(text.lstrip().startswith("Image:") for text in passed):
             yield "..."
 
     def _outer_line(
@@ -363,7 +374,9 @@ class Scanner:
     def _is_in_events(self, at: int) -> bool:
         """Return whether a line is a heading, a cut, or a message's line above another row."""
         line, below = self._lines[at], self._paragraph(at, _LABEL)
-        is_rest = line[0] != " " and any(own[0] == " " and events.read_event(own) for own in below)
+        is_rest = line[0] != " " and any(
+            text[0] == " " and events.read_event(text) for text in below
+        )
         return bool(is_rest or events.HEADING.fullmatch(line) or CUT.match(line))
 
     def _ends_message(self, at: int) -> bool:
@@ -413,9 +426,11 @@ class Scanner:
             return None
         start, margin = self._at, indentation(line)
         self._at += 1
-        while (own := self._lines[self._at]) != FENCE and not self._starts_data_end(own, margin):
+        while (following := self._lines[self._at]) != FENCE and not self._starts_data_end(
+            following, margin
+        ):
             self._at += 1
-        lines = (own[min(margin, indentation(own)) :] for own in self._lines[start : self._at])
+        lines = (text[min(margin, indentation(text)) :] for text in self._lines[start : self._at])
         return Scrap(DATA, self._numbers[start], self._command, data="\n".join(lines))
 
     def _starts_data_end(self, line: str, margin: int) -> bool:

@@ -26,7 +26,7 @@ _ACCESS_MODES: Final = {
     "RWOP": "ReadWriteOncePod",
 }
 _OPERATORS: Final = {
-    own.lower(): own for own in ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")
+    operator.lower(): operator for operator in ("In", "NotIn", "Exists", "DoesNotExist", "Gt", "Lt")
 }
 _PAIR: Final = r"([\w./-]+)=([\w.-]*)"
 _FIELD: Final = re.compile(r"\{([a-zA-Z.]+)(?::(\w+))?\}")
@@ -42,12 +42,18 @@ class Section(NamedTuple):
     @property
     def items(self) -> list[str]:
         """The values of a list, which has one on each line."""
-        return [own for line in (self.value, *self.below) if (own := line.strip()) not in NOTHING]
+        return [
+            stripped
+            for line in (self.value, *self.below)
+            if (stripped := line.strip()) not in NOTHING
+        ]
 
     @property
     def rows(self) -> list[str]:
         """The rows of a table, without its heading."""
-        return [own for line in self.below[1:] if not (own := line.strip()).startswith("--")]
+        return [
+            stripped for line in self.below[1:] if not (stripped := line.strip()).startswith("--")
+        ]
 
 
 Reader = Callable[[Section], Any]
@@ -102,7 +108,7 @@ def quantity(value: str) -> str:
 
 def pairs(value: str) -> dict[str, str]:
     """Read labels such as "app=web,tier=front"."""
-    found = (matched(_PAIR, own) for own in value.split(",") if own not in NOTHING)
+    found = (matched(_PAIR, pair) for pair in value.split(",") if pair not in NOTHING)
     return {match[1]: match[2] for match in found}
 
 
@@ -145,29 +151,32 @@ def _selector(value: str) -> Raw | None:
 _NOTATIONS: Final[dict[str, tuple[str, Callable[[str], Any]]]] = {
     "": (r"[\w./-]++", str),
     "name": (r"[a-z0-9][\w.-]*+", str),
-    "word": (r"\S++", lambda own: None if own in NOTHING else own),
+    "word": (r"\S++", lambda cell: None if cell in NOTHING else cell),
     "text": (".*", str),
     "number": (r"-?\d{1,18}", int),
-    "share": (r"\d{1,9}%?", lambda own: own if own.endswith("%") else int(own)),
+    "share": (r"\d{1,9}%?", lambda cell: cell if cell.endswith("%") else int(cell)),
     "status": ("True|False|Unknown", str),
     "amount": (r"\S++", quantity),
     "date": (r"\w{3}, +\d\d \w{3} \d{4} \d\d:\d\d:\d\d [+-]\d{4}", _timestamp),
     "age": (AGE, seconds),
-    "list": (".*", lambda own: re.findall(r"[^][, ]+", own)),
+    "list": (".*", lambda cell: re.findall(r"[^][, ]+", cell)),
     "modes": (
         r"\[.*\]|[A-Z,]++",
-        lambda own: [_ACCESS_MODES.get(m, m) for m in re.findall(r"\w+", own)],
+        lambda cell: [_ACCESS_MODES.get(m, m) for m in re.findall(r"\w+", cell)],
     ),
     "operator": ("|".join(_OPERATORS), _OPERATORS.get),
     "selector": (".*", _selector),
 }
-"""The pattern of each notation, and the function that converts it. A plain field is a label's key or value."""
+"""The pattern of each notation, and the function that converts it.
+
+A plain field is a label's key or value.
+"""
 
 
 def template(pattern: str) -> Callable[[str], Raw]:
     """Return a reader of one line. The pattern has each field with its notation: "{a.b:number}"."""
     fields = _FIELD.findall(pattern)
-    line = _FIELD.sub(lambda own: f"({_NOTATIONS[own[2] or ''][0]})", pattern)
+    line = _FIELD.sub(lambda match: f"({_NOTATIONS[match[2] or ''][0]})", pattern)
 
     def read(text: str) -> Raw:
         found: Raw = {}
@@ -185,7 +194,7 @@ def line(pattern: str) -> Reader:
 
 
 def lines(pattern: str, *, table: bool = False) -> Reader:
-    """Return a reader of a list or a table, each of whose lines fits the pattern of a `template`."""
+    """Return a reader of a list or a table, whose lines each fit the pattern of a `template`."""
     read = template(pattern)
     return lambda section: list(map(read, section.rows if table else section.items))
 
@@ -193,7 +202,9 @@ def lines(pattern: str, *, table: bool = False) -> Reader:
 def value(notation: str) -> Reader:
     """Return a reader of a section with one value."""
     pattern, convert = _NOTATIONS[notation]
-    return lambda own: None if own.value in NOTHING else convert(matched(pattern, own.value)[0])
+    return lambda section: (
+        None if section.value in NOTHING else convert(matched(pattern, section.value)[0])
+    )
 
 
 word, number, amount, time, modes, listed = map(
@@ -225,7 +236,7 @@ def quantities(section: Section) -> dict[str, str]:
     """Read lines such as "cpu: 500m"."""
     if not section.below:
         raise ValueError("no amounts")
-    return {own.label: quantity(own.value) for own in outline(section.below)}
+    return {entry.label: quantity(entry.value) for entry in outline(section.below)}
 
 
 class Row(NamedTuple):
@@ -233,7 +244,10 @@ class Row(NamedTuple):
 
     label: str
     path: str
-    """The field, such as "spec.nodeName". With a "+" in front, `read` returns a part of the object."""
+    """The field, such as "spec.nodeName".
+
+    With a "+" in front, `read` returns a part of the object.
+    """
     read: Reader = word
     always: bool = False
     """Whether kubectl always prints the section, so that the field is unknown without it."""
@@ -248,7 +262,7 @@ def fields(*rows: Row) -> Callable[[Section], Raw]:
 
     def read(section: Section) -> Raw:
         found: Raw = {}
-        parts = {own.label: own for own in reversed(outline(section.below))}
+        parts = {child.label: child for child in reversed(outline(section.below))}
         for row in rows:
             if row.always or row.label in parts:
                 row.fill(found, parts[row.label])
@@ -262,9 +276,9 @@ def named(read: Callable[[Section], Raw]) -> Reader:
 
     def read_all(section: Section) -> list[Raw]:
         found = outline(section.below)
-        if any(own.value for own in found) or not (found or section.value == "<none>"):
+        if any(child.value for child in found) or not (found or section.value == "<none>"):
             raise ValueError("not a list")
-        return [{"name": own.label, **read(own)} for own in found]
+        return [{"name": child.label, **read(child)} for child in found]
 
     return read_all
 
@@ -274,10 +288,11 @@ def series(*rows: Row) -> Reader:
 
     def read(section: Section) -> list[Raw]:
         found, by_label = [Raw()], {row.label: row for row in rows}
-        for own in outline(section.below):
-            if row := by_label.get(own.label):
-                row.fill(found[-1], own)
-                found += [{}] * (row is rows[-1])
+        for child in outline(section.below):
+            if row := by_label.get(child.label):
+                row.fill(found[-1], child)
+                if row is rows[-1]:
+                    found.append({})
         return found[:-1]
 
     return read

@@ -29,8 +29,8 @@ _REASONS: Final = {
 }
 _KINDS: Final = {reason: kind for kind, reasons in _REASONS.items() for reason in reasons}
 _CREATORS: Final = {
-    f"{own.lower()}-controller": own
-    for own in ("ReplicaSet", "StatefulSet", "DaemonSet", "Job", "CronJob")
+    f"{kind.lower()}-controller": kind
+    for kind in ("ReplicaSet", "StatefulSet", "DaemonSet", "Job", "CronJob")
 }
 _NAME, _SPACE = r"(?P<name>[a-z0-9][a-z0-9.-]{0,252})", r"(?P<namespace>[a-z0-9-]{1,63})"
 _REFUSED: Final = (
@@ -84,7 +84,9 @@ def kind_of_events(events: Iterable[EventRow]) -> str:
 
 def named_in(kind: str, events: Sequence[EventRow]) -> Key | None:
     """Return the object of a kind that the messages name, perhaps without its namespace."""
-    found = (re.search(own, row.message) for own in _NAMED.get(kind, ()) for row in events[:100])
+    found = (
+        re.search(pattern, row.message) for pattern in _NAMED.get(kind, ()) for row in events[:100]
+    )
     groups = (match.groupdict("") for match in found if match)
     keys = [Key(kind, names.get("namespace", ""), names["name"]) for names in groups]
     placed = [key for key in keys if key.namespace and key.name == keys[0].name]

@@ -50,7 +50,8 @@ def _pod(draft: Draft, state: str, more: list[str]) -> None:
     value, reason = draft.value, state.removeprefix("Init:")
     phase, is_open = _phase(state, has_restarted=value["restarts"] > 0, containers=value["all"])
     put(value, unknown.PHASE, phase)
-    draft.unknown.update([unknown.PHASE] * is_open)
+    if is_open:
+        draft.unknown.add(unknown.PHASE)
     has_node = state not in ("Pending", "SchedulingGated")
     if _WIDE.match(" ".join(more)):
         put(value, unknown.NODE_NAME, "" if more[1] in NOTHING else more[1])
@@ -194,10 +195,10 @@ _LONE_ROW: Final = re.compile(r" \d+/\d+ +[A-Z]| (?:Not)?Ready[ ,]")
 def table_of(line: str) -> Table | None:
     """Return the table that has this line as its heading."""
     heading = " ".join(line.split()).removeprefix("NAMESPACE ") if "NAME" in line else ""
-    return next((own for own in TABLES if re.match(f"NAME {own.heading}", heading)), None)
+    return next((table for table in TABLES if re.match(f"NAME {table.heading}", heading)), None)
 
 
 def read_lone_row(line: str) -> Draft | None:
     """Read the row of a pod or a node without its heading, as grep leaves it; else None."""
     tables = TABLES[:2] if _LONE_ROW.search(line) else ()
-    return next(filter(None, (own.read("", line) for own in tables)), None)
+    return next(filter(None, (table.read("", line) for table in tables)), None)

@@ -60,10 +60,13 @@ def _labels_of_fixed_sets() -> Iterator[tuple[str, str]]:
     """Yield the label of each set of pods whose name no user chooses, such as Spark's driver."""
     for kind, rules in POD_RULES.items():
         for part in OWNER_KINDS[kind].parts:
-            own = rules.of_part.get(part, rules)
-            if own.part_label and "[" not in part and part != own.shared_part:
-                name = own.part_names.get(part, part)
-                yield own.part_label, own.labels[own.part_label].format(part=name)
+            part_rules = rules.of_part.get(part, rules)
+            if part_rules.part_label and "[" not in part and part != part_rules.shared_part:
+                name = part_rules.part_names.get(part, part)
+                yield (
+                    part_rules.part_label,
+                    part_rules.labels[part_rules.part_label].format(part=name),
+                )
 
 
 LABELS: Final = frozenset(
@@ -193,7 +196,11 @@ KEYS: Final = frozenset(
         *LEAVING,
         *UNHEALTHY,
         *(label for group in PROVIDERS for label in well_known(group)),
-        *(label for own in PROVIDERS.values() for label in (*own.fixed_labels, *own.zone_labels)),
+        *(
+            label
+            for provider in PROVIDERS.values()
+            for label in (*provider.fixed_labels, *provider.zone_labels)
+        ),
     }
 )
 """Keys of labels, taints and finalizers that the scheduler or a controller looks for."""

@@ -78,8 +78,8 @@ CASES: dict[str, tuple[tuple[Object, ...], str, str]] = {
     "room is taken": (
         (*FULL, node("b", taints=[DATABASE])),
         "nodes-full",
-        "the only node that it may use has too little free cpu. It requests 1 cpu, and a has none free. "
-        "Pod on-a holds 4 there.",
+        "the only node that it may use has too little free cpu. "
+        "It requests 1 cpu, and a has none free. Pod on-a holds 4 there.",
     ),
     "the free room is split": (
         (node("a"), node("b"), full("a", "2"), full("b", "2"), wanted("3")),

@@ -51,8 +51,9 @@ def test_remark_says_how_to_add_unread_kinds() -> None:
     said = messages(node("n1"), shared(0), WAITING, complete=False)
 
     assert said["kinds-not-read"] == (
-        "to add what is missing, run kubectl get resourceclaims,resourceclaimtemplates,resourceslices,"
-        "deviceclasses -A -o json > FILE, and read it with another -f FILE"
+        "to add what is missing, "
+        "run kubectl get resourceclaims,resourceclaimtemplates,resourceslices,deviceclasses "
+        "-A -o json > FILE, and read it with another -f FILE"
     )
 
 
@@ -78,7 +79,8 @@ def test_the_scheduler_frees_devices_that_no_pod_can_reach() -> None:
     assert asked is not None
 
     assert replay(held).explain(asked).explanation.waiting == (
-        "Waiting may help: the scheduler frees the devices of shared and retries. Preemption cannot help."
+        "Waiting may help: the scheduler frees the devices of shared and retries. "
+        "Preemption cannot help."
     )
 
 

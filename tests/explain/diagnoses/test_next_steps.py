@@ -1,4 +1,4 @@
-"""The limits of the advice for oversized pods, one-computer clusters and pods without a tested fix."""
+"""The limits of the advice for oversized pods, one-computer clusters and pods without a fix."""
 
 import pytest
 

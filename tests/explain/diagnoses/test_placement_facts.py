@@ -153,9 +153,9 @@ MESSAGES = {
             (
                 "minimum-held-by-closed-node",
                 "b cannot take the pod (cordoned) but counts as the domain with the fewest "
-                "matching pods (0), so no domain may have more than 1; it lacks taint "
-                "node.kubernetes.io/unschedulable, so nodeTaintsPolicy cannot exclude it; this ends "
-                "once the node is uncordoned or deleted",
+                "matching pods (0), so no domain may have more than 1; "
+                "it lacks taint node.kubernetes.io/unschedulable, so nodeTaintsPolicy cannot "
+                "exclude it; this ends once the node is uncordoned or deleted",
             ),
             ("spread-counts", "matching pods by kubernetes.io/hostname: a 1, b 0"),
         ],

@@ -129,7 +129,7 @@ def test_an_init_container_waits_for_stuck_pods_of_its_release(
     found = answer(READY, *objects).diagnosis
 
     assert found.facts["waits_for"] == awaited
-    assert [lead.subject for lead in found.leads] == ["pod default/db"] * bool(awaited)
+    assert [lead.subject for lead in found.leads] == (["pod default/db"] if awaited else [])
 
 
 def test_the_root_cause_is_listed_before_its_followers() -> None:

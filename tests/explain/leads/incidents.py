@@ -131,7 +131,8 @@ _DELETED = {"deletionTimestamp": OLD, "finalizers": ["zelkor.io/backup"]}
 _WEB = program("StatefulSet", "web", READY, ())[0]
 _NO_ENDPOINTS = (
     'failed calling webhook "check.example.com": failed to call webhook: Post '
-    '"https://zelkor-webhook.ops.svc:443/check": no endpoints available for service "zelkor-webhook"'
+    '"https://zelkor-webhook.ops.svc:443/check": '
+    'no endpoints available for service "zelkor-webhook"'
 )
 
 NEEDS: dict[str, tuple[list[Raw], str, str]] = {

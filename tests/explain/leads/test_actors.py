@@ -256,7 +256,7 @@ def test_a_network_plugin_is_known_by_what_it_installs(
 
     found = why([*failing("FailedCreatePodSandBox", "something new"), *agent])
 
-    assert blamed(found) == [("DaemonSet ops/oxbrim", "probable")] * is_blamed
+    assert blamed(found) == ([("DaemonSet ops/oxbrim", "probable")] if is_blamed else [])
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""Leads from comparing a pod with its peers, its predecessors and its template, and from Warnings."""
+"""Leads from comparing a pod with its peers, predecessors and template, and from Warnings."""
 
 import json
 from pathlib import Path
@@ -106,7 +106,7 @@ def test_a_stateful_set_does_not_replace_its_outdated_pod(
 
     found = why([*NODES, top, *revisions, own], "web-0")
 
-    assert leads(found) == [("pod-outdated", "seen")] * is_outdated
+    assert leads(found) == ([("pod-outdated", "seen")] if is_outdated else [])
     assert ("1. Delete the pod" in found["screen"]) == is_outdated
 
 
@@ -120,7 +120,7 @@ def test_a_cron_job_does_not_replace_its_outdated_job(
 
     found = why([*NODES, top, job, pod(meta=owned_by(job), **containers(cpu="64"))])
 
-    assert leads(found) == [("pod-outdated", "seen")] * is_outdated
+    assert leads(found) == ([("pod-outdated", "seen")] if is_outdated else [])
     assert ("kubectl delete job report-1" in found["screen"]) == is_outdated
 
 
@@ -138,7 +138,7 @@ def test_a_missing_secret_is_compared_with_those_in_use(
 
     (found,) = incidents.diagnoses(json.loads(ask("why", "web", "-f", file, "-o", "json").out))
 
-    assert leads(found) == [("similar-name", "probable")] * is_meant
+    assert leads(found) == ([("similar-name", "probable")] if is_meant else [])
 
 
 @pytest.mark.parametrize("warned", range(5))

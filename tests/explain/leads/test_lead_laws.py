@@ -112,7 +112,8 @@ def test_the_same_pod_is_named_if_every_product_is_renamed() -> None:
 TIMESTAMP = re.compile(r"20\d\d-\d\d-\d\dT\d\d:\d\d:\d\d")
 PROMISE = re.compile(
     r"(?i)should (help|get a node|then find|disappear by)|solves itself|(ends|starts) in a few min"
-    r"|(?<!In the replay, )(?<!then )(Karpenter|Cluster Autoscaler) (would add|is adding) a node(?!, but| in vain)"
+    r"|(?<!In the replay, )(?<!then )(Karpenter|Cluster Autoscaler) (would add"
+    r"|is adding) a node(?!, but| in vain)"
     r"|reports that it is adding|Preemption can solve this|would start once|gets the quota once"
     r"|creates the pods next|it is (probably just )?starting\b|to do 1\. Wait(?!, or ask)"
 )

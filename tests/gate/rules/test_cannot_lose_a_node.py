@@ -16,7 +16,10 @@ CASES: dict[str, Case] = {
             (
                 "can-never-roll",
                 "Deployment prod/x",
-                "no later rollout of Deployment prod/x could complete: both nodes have too little free cpu",
+                (
+                    "no later rollout of Deployment prod/x could complete: "
+                    "both nodes have too little free cpu"
+                ),
             ),
             (
                 "cannot-lose-a-node",

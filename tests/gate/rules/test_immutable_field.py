@@ -19,8 +19,8 @@ CASES: dict[str, Case] = {
             (
                 "immutable-field",
                 "Deployment prod/x",
-                "the API server would refuse Deployment prod/x: spec.selector.matchLabels.app cannot "
-                "be changed from x to y",
+                "the API server would refuse Deployment prod/x: "
+                "spec.selector.matchLabels.app cannot be changed from x to y",
             )
         ],
     ),

@@ -25,7 +25,10 @@ CASES: dict[str, Case] = {
             (
                 "unschedulable",
                 "Deployment prod/x",
-                "the only pod of Deployment prod/x would not get a node: both nodes have too little free cpu",
+                (
+                    "the only pod of Deployment prod/x would not get a node: "
+                    "both nodes have too little free cpu"
+                ),
             ),
             (
                 "steals-slot",

@@ -32,12 +32,18 @@ CASES: dict[str, Case] = {
             (
                 "can-never-roll",
                 "Deployment prod/x",
-                "no later rollout of Deployment prod/x could complete: both nodes have too little free cpu",
+                (
+                    "no later rollout of Deployment prod/x could complete: "
+                    "both nodes have too little free cpu"
+                ),
             ),
             (
                 "unschedulable",
                 "Deployment prod/y",
-                "the only pod of Deployment prod/y would not get a node: both nodes have too little free cpu",
+                (
+                    "the only pod of Deployment prod/y would not get a node: "
+                    "both nodes have too little free cpu"
+                ),
             ),
         ],
     ),
@@ -72,7 +78,10 @@ CASES: dict[str, Case] = {
             (
                 "unschedulable",
                 "Job prod/x",
-                "1 of the 3 pods of Job prod/x would not get a node: both nodes have too little free cpu",
+                (
+                    "1 of the 3 pods of Job prod/x would not get a node: "
+                    "both nodes have too little free cpu"
+                ),
             )
         ],
     ),

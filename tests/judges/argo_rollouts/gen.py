@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Random Argo Rollouts cases for the oracle: gen.py FAMILY SEED COUNT > cases.jsonl
 
-Families: counts (one moment of a canary update), canary, routed, bluegreen (a whole update), second (an update that is
-followed by a fix, an undo or an abort).
+Families: counts (one moment of a canary update), canary, routed, bluegreen (a whole update), second
+(an update that is followed by a fix, an undo or an abort).
 """
 
 import json
@@ -54,7 +54,7 @@ def canary(r, replicas, routed, fine_weights=False):
         0.3 if routed else 0.7,
         s,
         "maxUnavailable",
-        [1, 2, "10%", "50%"] + [0, 0, 0] * (s.get("maxSurge") != 0),
+        [1, 2, "10%", "50%"] + ([0, 0, 0] if s.get("maxSurge") != 0 else []),
     )
     if routed:
         s |= {"stableService": "web", "canaryService": "web-canary", "trafficRouting": {"smi": {}}}

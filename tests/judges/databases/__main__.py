@@ -1,8 +1,10 @@
-"""python -m tests.judges.databases record BINARIES zalando|cloudnative-pg|rabbitmq|eck COUNT SEED FILE
+"""python -m tests.judges.databases record BINARIES zalando|cloudnative-pg|rabbitmq|eck \\
+    COUNT SEED FILE
 python -m tests.judges.databases judge FILE...
 
-`record` builds the operator if need be, and needs `unshare`, `mount` and `ip`. BINARIES has the control plane;
-kubectl is there or on PATH. `judge` needs none of these. Its exit code is 1 if anything differs.
+`record` builds the operator if need be, and needs `unshare`, `mount` and `ip`. BINARIES has the
+control plane; kubectl is there or on PATH. `judge` needs none of these. Its exit code is 1 if
+anything differs.
 """
 
 from __future__ import annotations

@@ -83,7 +83,7 @@ def manifest_to_apply(record: Raw, folder: Path) -> Raw:
 
 
 def _script(record: Raw, folder: Path) -> str:
-    """Return the output of `--fix N`, for the first fix that changes something by commands alone."""
+    """Return the output of `--fix N`, for the first fix that needs only commands."""
     is_before = record["paste"] == "before"
     words = _upgrade(record) if is_before else _why(record)
     report = json.loads(answer(record, folder, *words, "-o", "json"))

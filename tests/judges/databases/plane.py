@@ -100,7 +100,10 @@ class OperatedPlane(ControlPlane):
         return [*options, "-kubeqps=200", "-kubeburst=400"], {"CONFIG_MAP_NAME": name}
 
     def _add_webhooks(self) -> tuple[int, Path]:
-        """Register the operator's webhooks. Return their port, and the folder of the certificate."""
+        """Register the operator's webhooks.
+
+        Return their port, and the folder of the certificate.
+        """
         port, folder = free_port(), self._folder / "webhook"
         trust = make_certificate(folder)
         for item in documents_in(self._module / "config/webhook/manifests.yaml"):

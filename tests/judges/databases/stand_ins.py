@@ -1,4 +1,7 @@
-"""Kubelets whose pods answer as their database would. Each pod has a loopback address of its own."""
+"""Kubelets whose pods answer as their database would.
+
+Each pod has a loopback address of its own.
+"""
 
 from __future__ import annotations
 
@@ -216,11 +219,17 @@ class InstanceManagers(Databases):
 
 
 class Elasticsearches(Databases):
-    """A cluster without shards. It is yellow while a node is missing, and never loses its master."""
+    """A cluster without shards.
+
+    It is yellow while a node is missing, and never loses its master.
+    """
 
     port = 9200
     start_seconds = 12
-    """ECK deletes some pods as soon as others exist. Busy with all cases, it needs seconds for that."""
+    """ECK deletes some pods as soon as others exist.
+
+    Busy with all cases, it needs seconds for that.
+    """
 
     def __init__(self, server: str, cases: Mapping[str, Raw], folder: Path) -> None:
         super().__init__(server, cases, folder)

@@ -1,1 +1,1 @@
-"""The judge of pasted text: the real kubectl describes clusters, and JSON gives the right answer."""
+"""The judge of pasted text: kubectl describes clusters, and JSON gives the right answer."""

@@ -97,7 +97,7 @@ def verdict(whole: Result, text: Result) -> tuple[str, str]:
 
 
 def _is_confirmed(key: str, text: Result) -> bool:
-    """Whether the replay of the text gives the very message that the scheduler recorded for a pod."""
+    """Whether the replay of the text gives exactly the scheduler's recorded message."""
     return any(
         f"{pod['namespace']}/{pod['name']}" == key
         and (own["agreement"] or {}).get("status") == "agrees"

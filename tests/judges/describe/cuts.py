@@ -110,7 +110,7 @@ class Judge:
                 full = answer(["why"], "\n".join(line.text for line in block)).report
                 story = [x for each in full["explanations"] for x in each["diagnosis"]["story"]]
                 told = [x for x in story if x.startswith(sentence[:9])]
-                yield from [f"another field: {sentence}"] * bool(told and sentence not in told)
+                yield from [f"another field: {sentence}"] if told and sentence not in told else []
 
     def _from_json(self, key: str) -> Result:
         whole = answer(["why", f"pod/{key}", "--complete"], self._cluster)

@@ -61,7 +61,7 @@ def _agreements(result: Result) -> list[Any]:
 
 
 def deciding_field(record: Raw, whole: Result, text: Result, *, is_old: bool) -> str:
-    """Name the first unprinted field that the diagnosis depends on, or else the replay's message."""
+    """Name the first unprinted field that the diagnosis needs, or else the replay's message."""
     if not text.report:
         return "kubectl cannot describe the object"
     cluster, changes_message = record["cluster"], ""

@@ -97,7 +97,10 @@ def _objects_now(path: Path) -> list[Raw]:
 
 
 def _scheduler_event(pod: Raw) -> Iterator[Raw]:
-    """A scheduler writes its message into the status and into an event. Many cases lack the event."""
+    """A scheduler writes its message into the status and into an event.
+
+    Many cases lack the event.
+    """
     for own in pod.get("status", {}).get("conditions", []):
         if own.get("reason") in ("Unschedulable", "SchedulerError") and own.get("message"):
             about = {key: pod["metadata"].get(key, "default") for key in ("name", "namespace")}

@@ -21,11 +21,11 @@ _ROLES: Final = {
 }
 _MASTERS: Final = (["master"], ["master", "data", "ingest"], ["master", "data_hot"])
 _TIMING: Final = {"GoneSeconds": 31, "StartSeconds": int(Timing().start_seconds)}
-"""The times that a simulation assumes: from a deletion to the new pod, and from then until it is Ready."""
+"""The assumed times from a deletion to the new pod, and from then until it is Ready."""
 
 
 def draw_upgrade(seed: str) -> Raw:
-    """Return a cluster with masters and up to three further node sets, and a restart or a new version."""
+    """Return a cluster with masters and up to three more node sets, and a restart or upgrade."""
     draw = Random(seed)
     sets = {name: _ROLES[name] for name in draw.sample(sorted(_ROLES), draw.randint(0, 3))}
     sets[draw.choice(("all", "main"))] = draw.choice(_MASTERS)
@@ -43,7 +43,7 @@ def real_rounds(record: Raw) -> list[list[str]]:
 
 
 def simulated_rounds(record: Raw) -> list[list[str]]:
-    """Return the names of the pods that are deleted at the same time, from the first to the last."""
+    """Return the names of the pods that are deleted together, from the first to the last."""
     budget = {"changeBudget": {"maxUnavailable": record["MaxUnavailable"]}}
     spec = {"version": record["From"], "updateStrategy": budget}
     items = [

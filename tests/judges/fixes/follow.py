@@ -167,7 +167,10 @@ class World:
             self.changed.add((item["kind"], key_of(item)))
 
     def _recreate(self, pipeline: str) -> None:
-        """`kubectl get | kubectl patch --local | kubectl replace --force`, or `create` for a copy."""
+        """`kubectl get | kubectl patch --local | kubectl replace --force`.
+
+        `create` makes a copy.
+        """
         (options, words), *patches, (last, verb) = (
             _options(shlex.split(own)) for own in pipeline.split(" | ")
         )

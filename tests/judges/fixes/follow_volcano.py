@@ -1,4 +1,4 @@
-"""Follows a fix for a gang as its reader would: types the commands, and lets Volcano's controllers act."""
+"""Follows a fix for a gang: types the commands, and lets Volcano's controllers act."""
 
 import copy
 import shlex

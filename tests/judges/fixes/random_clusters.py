@@ -1,4 +1,4 @@
-"""Every fix for random Pending pods is followed: `python -m tests.judges.fixes.random_clusters COUNT SEED`.
+"""Follows the fixes for random pods: `python -m tests.judges.fixes.random_clusters COUNT SEED`.
 
 The clusters are those of the scheduler's judge, with what advice has to respect: workloads that own
 the pods, disruption budgets, and DaemonSets whose pods a new node gets first.

@@ -69,8 +69,8 @@ def main() -> int:
             if given.case is not None:
                 print(f"files in {folder}: kschedx {' '.join(case.arguments)}\n{result}")
     print(
-        f"fuzzer: {codes.total()} cases, {problems.total()} wrong, exit codes {dict(sorted(codes.items()))}, "
-        f"at most {slowest:.1f} s and {largest / 2**20:.0f} MiB",
+        f"fuzzer: {codes.total()} cases, {problems.total()} wrong, exit codes "
+        f"{dict(sorted(codes.items()))}, at most {slowest:.1f} s and {largest / 2**20:.0f} MiB",
         flush=True,
     )
     return 1 if problems else 0

@@ -1,4 +1,4 @@
-"""One fuzz case: a broken cluster, a manifest for `check`, and a command line, all from its seed."""
+"""One fuzz case: a broken cluster, a manifest for `check`, and a command line, from its seed."""
 
 from __future__ import annotations
 

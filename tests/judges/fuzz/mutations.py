@@ -1,4 +1,4 @@
-"""Values of Kubernetes objects made odd: huge, negative, empty, of another type, twice, gone, circular."""
+"""Odd values for objects: huge, negative, empty, of another type, twice, gone, circular."""
 
 from __future__ import annotations
 

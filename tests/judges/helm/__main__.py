@@ -3,8 +3,9 @@
     python -m tests.judges.helm record BINARIES COUNT SEED RECORDS.jsonl.gz
     python -m tests.judges.helm judge RECORDS.jsonl.gz...
 
-BINARIES: a folder with etcd, kube-apiserver, kube-scheduler and kube-controller-manager. Helm 4 must
-be on PATH. `judge` needs neither. Its exit code is 1 if there is a false pass or a false error.
+BINARIES: a folder with etcd, kube-apiserver, kube-scheduler and kube-controller-manager. Helm 4
+must be on PATH. `judge` needs neither. Its exit code is 1 if there is a false pass or a false
+error.
 """
 
 import sys

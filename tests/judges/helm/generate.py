@@ -106,7 +106,7 @@ def generate(seed: str) -> Upgrade:
     for add, change in ((add_claim, change_claim), (add_service, change_service)):
         if r.random() < 0.3:
             add(r, old, r.choice(_workloads(old)))
-            changes += [change] * (r.random() < 0.6)
+            changes += [change] if r.random() < 0.6 else []
     under_way = unfinished(old, variant) if kind == "under-way" else None
     new = copy.deepcopy(r.choice((old, under_way or old)))
     if kind and r.random() < 0.7:

@@ -1,6 +1,7 @@
-"""Gives each case one more node, like the first that is ready but without its pods, for node groups.
+"""Gives each case one more node, like the first ready one without its pods, for node groups.
 
-    python -m tests.judges.kube_scheduler.gen mix SEED 300 | python -m tests.judges.kube_scheduler.blank_node > cases.jsonl
+    python -m tests.judges.kube_scheduler.gen mix SEED 300 |
+        python -m tests.judges.kube_scheduler.blank_node > cases.jsonl
     oracle < cases.jsonl > verdicts.jsonl
     python -m tests.conformance.node_groups cases.jsonl verdicts.jsonl [RECORD.jsonl.gz]
 

@@ -1,7 +1,7 @@
 """Ask the real scheduler: `python -m tests.judges.kube_scheduler.record_cases ORACLE [CASE...]`.
 
-ORACLE is the program that tests/judges/kube_scheduler/build.sh makes from kube-scheduler 1.35.4. Writes
-kube-scheduler.json into the folder of each case, all of them unless some are named.
+ORACLE is the program that tests/judges/kube_scheduler/build.sh makes from kube-scheduler 1.35.4.
+Writes kube-scheduler.json into the folder of each case, all of them unless some are named.
 """
 
 import json

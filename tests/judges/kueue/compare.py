@@ -1,7 +1,11 @@
-"""Compare Kueue verdicts: python -m tests.judges.kueue.compare CASES WANT GOT [--show N] [--fields a,b]
+"""Compare Kueue verdicts.
 
-WANT is what the oracle printed, GOT is in the same form. Every outcome in GOT has to be one of WANT's. Files may be .gz.
-Fields: state, podSets, message, preempts, evicted, clusterQueues, later. Without `later` only the first round counts.
+python -m tests.judges.kueue.compare CASES WANT GOT [--show N] [--fields a,b]
+
+WANT is what the oracle printed, GOT is in the same form. Every outcome in GOT has to be one of
+WANT's. Files may be .gz.
+Fields: state, podSets, message, preempts, evicted, clusterQueues, later. Without `later` only the
+first round counts.
 """
 
 import argparse

@@ -1,7 +1,10 @@
-"""Random Kueue cases for the oracle: python -m tests.judges.kueue.generate FAMILY SEED COUNT > cases.jsonl
+"""Random Kueue cases for the oracle.
 
-A case is a set of flavors, queues and cohorts, Workloads that hold quota and Workloads that wait for it. Objects are as
-kubectl prints them, with the API server's defaults, less what Kueue's scheduler does not read.
+python -m tests.judges.kueue.generate FAMILY SEED COUNT > cases.jsonl
+
+A case is a set of flavors, queues and cohorts, Workloads that hold quota and Workloads that wait
+for it. Objects are as kubectl prints them, with the API server's defaults, less what Kueue's
+scheduler does not read.
 """
 
 import collections
@@ -229,7 +232,10 @@ def kueue(kind, name, namespace=None, **fields):
 
 
 class Node:
-    """A ClusterQueue or a cohort, with enough arithmetic to fill it with running Workloads. Keys are (flavor, resource)."""
+    """A ClusterQueue or a cohort, which can be filled with running Workloads.
+
+    Keys are (flavor, resource).
+    """
 
     def __init__(self, name, parent=None):
         self.name, self.parent, self.children, self.groups, self.spec = name, parent, [], [], {}
@@ -750,7 +756,10 @@ class Gen:
             )
             queue.own.subtract(usage)
         elif roll < 0.07 and self.preempting:
-            message = "Preempted to accommodate a workload (UID: gone, JobUID: gone) due to prioritization in the ClusterQueue"
+            message = (
+                "Preempted to accommodate a workload (UID: gone, JobUID: "
+                "gone) due to prioritization in the ClusterQueue"
+            )
             conditions += [
                 condition("Evicted", "True", "Preempted", message, 5),
                 condition("Preempted", "True", "InClusterQueue", message, 5),
@@ -760,7 +769,10 @@ class Gen:
         self.objects.append(w)
 
     def make_running(self):
-        """Some queues take much more than others, so that they borrow. Now and then quota was cut after admission."""
+        """Some queues take much more than others, so that they borrow.
+
+        Now and then quota was cut after admission.
+        """
         share = 1.3 if self.chance(0.04) else min(1, self.r.uniform(*self.odds["full"]) + 0.05)
         greed = [self.pick([1, 1, 3, 12]) for _ in self.queues]
         for _ in range(90):
@@ -927,7 +939,8 @@ class Gen:
             self.make_shapes()
         self.make_running()
         self.make_waiting()
-        # A gated Workload in a queue that is out of order never comes to rest: Kueue writes the two messages in turn.
+        # A gated Workload in a queue that is out of order never comes to rest: Kueue writes the two
+        # messages in turn.
         gated = {o["metadata"]["namespace"] for o in self.objects if "annotations" in o["metadata"]}
         for queue in [q for q in self.queues if q.namespace not in gated]:
             for _ in range(self.has("broken") * self.pick([1, 1, 1, 2])):

@@ -90,7 +90,7 @@ def pod_spec(cpu: str) -> Raw:
 
 
 class Desk:
-    """A folder with the certificates, in which kubectl and kschedx run with the same environment."""
+    """A folder with the certificates, in which kubectl and kschedx run in one environment."""
 
     def __init__(self, plane: ControlPlane, folder: Path, kubectl: str) -> None:
         self.plane, self.folder, self._kubectl = plane, folder, kubectl

@@ -1,11 +1,13 @@
 """Compare a simulated drain or node upgrade with the recorded one.
 
-Equal must be: whether it completes, and the node at which it stops; what holds it up there; for every pod
-whose name is its own (of StatefulSets, without a controller, static) whether it exists, has a node, is
-Ready and is being deleted; how many pods each Deployment, ReplicaSet and DaemonSet has of each.
+Equal must be: whether it completes, and the node at which it stops; what holds it up there; for
+every pod whose name is its own (of StatefulSets, without a controller, static) whether it exists,
+has a node, is Ready and is being deleted; how many pods each Deployment, ReplicaSet and DaemonSet
+has of each.
 
-Free are names of nodes, which of several equal pods was refused, how often, and the order. A record that
-ended in more than one way when it was played again says so in "also_seen": any of them is right.
+Free are names of nodes, which of several equal pods was refused, how often, and the order. A record
+that ended in more than one way when it was played again says so in "also_seen": any of them is
+right.
 """
 
 import json

@@ -34,9 +34,11 @@ PROFILES = (
     {"type": "Localhost", "localhostProfile": "own"},
 )
 CAPABILITIES = ("NET_BIND_SERVICE", "CHOWN", "SETUID", "NET_RAW", "NET_ADMIN", "ALL", "all", "KILL")
-SYSCTLS = """kernel.shm_rmid_forced net.ipv4.ip_local_port_range net.ipv4.tcp_syncookies kernel.msgmax
+SYSCTLS = """kernel.shm_rmid_forced net.ipv4.ip_local_port_range net.ipv4.tcp_syncookies
+    kernel.msgmax
     net.ipv4.ping_group_range net.ipv4.ip_unprivileged_port_start net.ipv4.ip_local_reserved_ports
-    net.ipv4.tcp_keepalive_time net.ipv4.tcp_fin_timeout net.ipv4.tcp_keepalive_intvl net.ipv4.tcp_rmem
+    net.ipv4.tcp_keepalive_time net.ipv4.tcp_fin_timeout net.ipv4.tcp_keepalive_intvl
+    net.ipv4.tcp_rmem
     net.ipv4.tcp_keepalive_probes net.ipv4.tcp_wmem net.ipv4.tcp_slow_start_after_idle
     net.ipv4.tcp_notsent_lowat net.core.somaxconn net/ipv4/tcp_syncookies"""
 SELINUX = (
@@ -60,7 +62,10 @@ VOLUMES = (
 
 
 class Draw(random.Random):
-    """Draws a pod. Most begin as one that every level allows, so that single violations are common."""
+    """Draws a pod.
+
+    Most begin as one that every level allows, so that single violations are common.
+    """
 
     def some(self, share: float, **options: tuple[Any, ...]) -> Raw:
         return {key: self.choice(own) for key, own in options.items() if self.random() < share}

@@ -64,7 +64,8 @@ KINDS: Final = {
 }
 PHASES: Final = ("quiet", "restarted", "short", "neighbour", "gone", "edited")
 """Nothing needs a pod; a restart does; a pod was deleted; another workload's was; and, after a
-deletion and before the controller tries again, the cause is removed, or the template is corrected."""
+deletion and before the controller tries again, the cause is removed,
+    or the template is corrected."""
 READ: Final = (
     "nodes,ns,sa,svc,pc,runtimeclass,deploy,rs,sts,ds,controllerrevisions,pods,quota,limits,events"
 )
@@ -166,7 +167,7 @@ def _start(api: Api) -> None:
         wait_for(api, f"{path(case.namespace, 'serviceaccounts')}/default", "uid")
         for name in ("web", "other")[: 1 + (case.phase == "neighbour")]:
             api.create(case.listed, case.manifest(name))
-    pods = sum(2 + 2 * (case.phase == "neighbour") for case in CASES)
+    pods = sum(2 + (2 if case.phase == "neighbour" else 0) for case in CASES)
     wait_for(api, path("", "pods"), '"phase": "Running"', pods)
 
 
@@ -207,7 +208,8 @@ def populate(plane: ControlPlane) -> None:
             change["metadata"] = {"annotations": {"kubernetes.io/change-cause": "corrected"}}
             api.call("PATCH", f"{case.listed}/web", change, MERGE)
     time.sleep(31)  # the API server caches LimitRanges
-    # Only a heartbeat dates the dump, and shows that the controllers are not yet late for the edits.
+    # Only a heartbeat dates the dump, and shows that the controllers are not yet late for the
+    # edits.
     beat = {"type": "Ready", "lastHeartbeatTime": now()}
     api.call("PATCH", "/api/v1/nodes/n1/status", {"status": {"conditions": [beat]}}, STATUS)
 

@@ -1,9 +1,9 @@
 """What differs between a recorded rollout and a simulated one.
 
-Equal must be: whether every pod of the workload is updated and Ready; whether a Deployment's progress
-deadline is exceeded; for each pod whose name is
-not generated, whether it exists, has a node, its image and readiness; and how many generated pods
-there are of each, by who made them. Node names are free where the scheduler was free.
+Equal must be: whether every pod of the workload is updated and Ready; whether a Deployment's
+progress deadline is exceeded; for each pod whose name is not generated, whether it exists, has a
+node, its image and readiness; and how many generated pods there are of each, by who made them. Node
+names are free where the scheduler was free.
 """
 
 import re

@@ -1,12 +1,14 @@
-"""Plays the machines of a control plane that has none: `python -m tests.judges.live.machines BINARIES FOLDER`.
+"""Plays the machines of a control plane that has none.
 
-It starts the control plane, prints where its kubeconfig is, and then acts as every node's kubelet and
-as the attacher of every CSI driver. Which volume is attached where, and when, is decided by the real
-attach/detach controller: a pod starts once all its volumes are attached to its node.
+`python -m tests.judges.live.machines BINARIES FOLDER`.
+
+It starts the control plane, prints where its kubeconfig is, and then acts as every node's kubelet
+and as the attacher of every CSI driver. Which volume is attached where, and when, is decided by the
+real attach/detach controller: a pod starts once all its volumes are attached to its node.
 
 A pod with the annotation kubelet-stand-in/crash runs, but never becomes Ready. One with
-kubelet-stand-in/finish succeeds at once. One with MISSING_IMAGE, or whose envFrom names a Secret that
-does not exist, never starts.
+kubelet-stand-in/finish succeeds at once. One with MISSING_IMAGE, or whose envFrom names a Secret
+that does not exist, never starts.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """Random rollouts of everyday workloads: the same number always draws the same scenario.
 
-Each number stands for one kind of trouble: shared disks, sets with disks, host ports, quotas on objects,
-priorities, spreading, pods that are never removed, neighbours, broken images. Unlike in random_scenarios.py, most
-clusters have enough cpu. The workload that is rolled out is called web.
+Each number stands for one kind of trouble: shared disks, sets with disks, host ports, quotas on
+objects, priorities, spreading, pods that are never removed, neighbours, broken images. Unlike in
+random_scenarios.py, most clusters have enough cpu. The workload that is rolled out is called web.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Random rollouts in tight clusters: the same number always draws the same scenario.
 
-There is barely room for what runs, so that thefts, preemption and deadlocks are common. The workload
-that is rolled out is called web; the others are db, api and agent.
+There is barely room for what runs, so that thefts, preemption and deadlocks are common. The
+workload that is rolled out is called web; the others are db, api and agent.
 """
 
 from __future__ import annotations

@@ -3,8 +3,8 @@
 python -m tests.judges.live.record_apply BINARIES KUBECTL SEED COUNT OUT
 
 Each case is a workload that was applied, then changed by others, and then applied again with
-another manifest. OUT, a .jsonl.gz, gets one line for each: the stored object before, the manifest, and the
-stored object after.
+another manifest. OUT, a .jsonl.gz, gets one line for each: the stored object before, the manifest,
+and the stored object after.
 """
 
 from __future__ import annotations

@@ -1,10 +1,12 @@
-"""Record rollouts: `python -m tests.judges.live.record_rollouts KUBECONFIG OUT default|gated [ID...]`.
+"""Record rollouts.
+
+`python -m tests.judges.live.record_rollouts KUBECONFIG OUT default|gated [ID...]`.
 
 `... KUBECONFIG OUT random|mixed|recreate SEED...` records random ones; a seed may be a range, as
 in 0-99. `recreate` needs Kubernetes 1.38.
 
-The cluster needs no machines: tests/judges/live/machines.py plays them. A cluster counts as standing still
-when no pod has changed for 8 seconds.
+The cluster needs no machines: tests/judges/live/machines.py plays them. A cluster counts as
+standing still when no pod has changed for 8 seconds.
 """
 
 from __future__ import annotations

@@ -170,7 +170,7 @@ def verdicts(recorded, view, folder):
         "-o",
         "json",
         recorded["mode"],
-        *(["--base", str(base)] * ("base" in view)),
+        *(["--base", str(base)] if "base" in view else []),
     ]
     with contextlib.redirect_stdout(io.StringIO()) as out:
         run(["check", str(new), *source, *options])

@@ -1,4 +1,4 @@
-"""A cluster with many kinds of trouble, each in a namespace of its own, made by the real controllers."""
+"""A cluster with many kinds of trouble, one in each namespace, made by the real controllers."""
 
 from __future__ import annotations
 

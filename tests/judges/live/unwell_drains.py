@@ -130,7 +130,10 @@ class Case:
             time.sleep(0.7)
 
     def waits_for_kubelet(self, pod: Raw) -> bool:
-        """On a busy machine, the kubelets may be late. Such a pod must not be recorded as failing."""
+        """On a busy machine, the kubelets may be late.
+
+        Such a pod must not be recorded as failing.
+        """
         node, status = pod["spec"].get("nodeName"), pod["status"]
         if not node or node in self.machines.dead | self.machines.without_network:
             return False

@@ -3,8 +3,9 @@
     python -m tests.judges.operators record BINARIES COUNT SEED FOLDER [KIND...]
     python -m tests.judges.operators judge RECORDS.jsonl.gz...
 
-BINARIES: a folder with etcd, kube-apiserver and kube-controller-manager. `record` builds the operators
-with Go, and writes FOLDER/KIND.jsonl.gz. `judge` needs neither. Its exit code is 1 if anything is wrong.
+BINARIES: a folder with etcd, kube-apiserver and kube-controller-manager. `record` builds the
+operators with Go, and writes FOLDER/KIND.jsonl.gz. `judge` needs neither. Its exit code is 1 if
+anything is wrong.
 """
 
 import os

@@ -1,4 +1,4 @@
-"""Clusters around the real pods of a resource: a healthy one, and those in which a pod is Pending."""
+"""Clusters around the real pods of a resource: a healthy one, and those with a Pending pod."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def pod_name(made: Raw, pods: Raw, number: int) -> str:
 
 
 def cluster(made: Raw, waiting: Raw | None = None, troubles: Sequence[str] = ()) -> list[Raw]:
-    """Return a cluster in which all pods run, or else the first pod of `waiting` has these troubles."""
+    """Return a cluster in which all pods run, or the first of `waiting` has these troubles."""
     nodes = [_node(zone, waiting, troubles) for zone in "abc"]
     items = [*nodes, _object("v1", "Namespace", NAMESPACE, namespace=None)]
     runtime = _object("node.k8s.io/v1", "RuntimeClass", RUNTIME, namespace=None)
@@ -91,7 +91,9 @@ def _node(zone: str, waiting: Raw | None, troubles: Sequence[str]) -> Raw:
     for name, amount in total_requests(waiting["spec"]).items() if waiting else ():
         if name in troubles:
             room[name] = f"{amount * 3 // 4}m" if name == "cpu" else str(amount * 3 // 4000)
-    keys = ["spot"] * ("taint" in troubles) + ["broken"] * ("skew" in troubles and zone == "c")
+    keys = (["spot"] if "taint" in troubles else []) + (
+        ["broken"] if "skew" in troubles and zone == "c" else []
+    )
     taints = [{"key": key, "value": "true", "effect": "NoSchedule"} for key in keys]
     ready = [{"type": "Ready", "status": "True"}]
     return _object("v1", "Node", zone, namespace=None, labels=labels) | {

@@ -1,4 +1,4 @@
-"""Compares kschedx with the record of one resource: the pods of `check`, and the patches of `why`."""
+"""Compares kschedx with the record of one resource: the pods of `check`, the patches of `why`."""
 
 from __future__ import annotations
 

@@ -1,9 +1,11 @@
 """Writes the names of the fields that the operators' CRDs define, as `check` reads them.
 
-    python -m tests.judges.operators.field_names CRDS.yaml... >kschedx/snapshot/admission/crd_fields.tsv
+    python -m tests.judges.operators.field_names CRDS.yaml... \\
+        >kschedx/snapshot/admission/crd_fields.tsv
 
-The files are the CRDs of the versions in docs/custom-resources.md. Each row is a type of object: its name, then its
-fields. A field that holds such objects has their type after a colon. Maps, metadata and free-form objects have none.
+The files are the CRDs of the versions in docs/custom-resources.md. Each row is a type of object:
+its name, then its fields. A field that holds such objects has their type after a colon. Maps,
+metadata and free-form objects have none.
 """
 
 import sys

@@ -130,7 +130,7 @@ class Draw(random.Random):
                 topologyKey=key,
                 whenUnsatisfiable=how,
                 labelSelector={"matchLabels": self.own},
-                minDomains=self.maybe(0.15 * (how == "DoNotSchedule"), 4),
+                minDomains=self.maybe(0.15 if how == "DoNotSchedule" else 0, 4),
                 nodeTaintsPolicy=self.maybe(0.1, "Honor"),
             )
             for key in self.some(chance, ZONE, HOST)

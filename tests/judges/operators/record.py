@@ -1,4 +1,4 @@
-"""Records what a real operator makes of generated resources, and of the patches that kschedx prints."""
+"""Records what a real operator makes of generated resources, and of kschedx's patches."""
 
 from __future__ import annotations
 

@@ -23,7 +23,7 @@ def _first_fix(cluster: Cluster, code: str) -> dict | None:
 
 
 def planned_moves(seed: str) -> int | None:
-    """Return the number of moves with which kschedx places all waiting pods; None if it has none."""
+    """Return the number of moves with which kschedx places all waiting pods; None without any."""
     cluster = full_cluster(seed)
     fix = _first_fix(cluster, "move-pods")
     if fix is None or fix["placedCount"] != fix["waitingCount"]:

@@ -81,7 +81,8 @@ def _filled(chance: random.Random) -> Cluster:
     for number in range(200):
         if sum(w.requests[0] * len(w.nodes) for w in cluster.workloads) > fill * total:
             break
-        gpus = chance.choice([0, 0, 0, 1, 2]) * has_gpus
+        drawn = chance.choice([0, 0, 0, 1, 2])
+        gpus = drawn if has_gpus else 0
         new = _workload(chance, f"app{number}", [0.25, 0.5, 0.75, 1, 1.5, 2, 3], gpus=gpus)
         cluster.workloads.append(new := new._replace(movable=chance.random() < 0.85))
         for _ in range(chance.randint(2, 5)):
@@ -94,7 +95,8 @@ def full_cluster(seed: str, kinds: int = 1) -> Cluster:
     chance = random.Random(seed)
     while True:
         cluster = _filled(chance)
-        gpus = chance.choice([0, 2, 4]) * any(host.tainted for host in cluster.nodes) * (kinds == 1)
+        drawn = chance.choice([0, 2, 4])
+        gpus = drawn if kinds == 1 and any(host.tainted for host in cluster.nodes) else 0
         waiting = [
             _workload(chance, f"waits{number}", [2, 2.5, 3, 4, 5, 6], gpus=gpus)
             for number in range(kinds)

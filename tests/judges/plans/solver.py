@@ -32,7 +32,7 @@ def _moves(cluster: Cluster, *, rounds: int, per_round: int) -> int | None:
     for is_last in (*[False] * rounds, True):  # in the last round, the waiting pods come
         leaving = []
         for workload in movable:
-            waiting = workload.nodes.count("") * is_last
+            waiting = workload.nodes.count("") if is_last else 0
             most = 0 if is_last or "" in workload.nodes else per_round
             keys = [key for key in more if key[0] == workload.name]
             arrive = [model.new_int_var(0, most + waiting, "") for _ in keys]

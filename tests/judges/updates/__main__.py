@@ -72,7 +72,7 @@ def follow(binaries: str, *options: str) -> int:
     faults = []
     for case, fault in ways_out.follow_all(Path(binaries), *options):
         print(f"{case.name}: {fault or 'works'}", *case.commands, sep="\n    ", flush=True)
-        faults += [fault] * bool(fault)
+        faults += [fault] if fault else []
     print(f"{len(ways_out.CASES) - len(faults)} of {len(ways_out.CASES)} ways out work")
     return int(bool(faults))
 

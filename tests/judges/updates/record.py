@@ -20,7 +20,7 @@ Votes = dict[Path, dict[str, set[bool]]]
 """For each path and action, whether the server has refused it. Both answers may have been given."""
 _EMPTY: Final = frozenset({'""', "0", "false", "{}"})
 _MOSTLY: Final = 2 / 3
-"""The share of an object's fields that must be immutable for its untried fields to count as such."""
+"""The share of an object's fields that must be immutable for untried fields to count as such."""
 
 
 class Probe(NamedTuple):
@@ -50,8 +50,9 @@ class Walk:
     def _walk(self, seed: Raw, field: Field, *, in_pods: bool = True, whole: bool = False) -> None:
         """Change a field, and then its parts.
 
-        A pod spec has a thousand fields. Its own are always tried, and their parts if its containers
-        cannot be replaced. Still deeper ones are tried if some changes are refused and some not.
+        A pod spec has a thousand fields. Its own are always tried, and their parts if its
+        containers cannot be replaced. Still deeper ones are tried if some changes are refused and
+        some not.
         """
         if field.types[-1] == "JSONSchemaProps" or (field.types[-1] == "PodSpec" and not in_pods):
             return

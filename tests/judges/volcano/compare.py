@@ -1,9 +1,9 @@
 """Compare a replayed Volcano session with many recorded runs of the real scheduler.
 
-A record has, for each cycle and field, {"v": value} if all runs agreed, and otherwise {"set": values}.
-If the runs placed pods differently, "outcomes" lists the binds, evictions and pipelined pods of each
-run over all cycles, and the replay must equal one of them. Statuses, events and gauges were recorded
-only field by field, so each of them must be among its own recorded values.
+A record has, for each cycle and field, {"v": value} if all runs agreed, and otherwise {"set":
+values}. If the runs placed pods differently, "outcomes" lists the binds, evictions and pipelined
+pods of each run over all cycles, and the replay must equal one of them. Statuses, events and gauges
+were recorded only field by field, so each of them must be among its own recorded values.
 """
 
 from typing import Any, Final

@@ -1,8 +1,9 @@
 """python -m tests.judges.workloads record BINARIES kruise|lws rollouts|resources COUNT SEED FILE
 python -m tests.judges.workloads judge FILE...
 
-`record` builds the operator if need be, and appends to FILE. BINARIES has the control plane; kubectl is there or on PATH.
-Every second case has the gate MaxUnavailableStatefulSet, without which LeaderWorkerSet updates one group at a time.
+`record` builds the operator if need be, and appends to FILE. BINARIES has the control plane;
+kubectl is there or on PATH. Every second case has the gate MaxUnavailableStatefulSet, without which
+LeaderWorkerSet updates one group at a time.
 """
 
 from __future__ import annotations

@@ -63,7 +63,8 @@ def wrong_outcome(record: Raw, *, completed: bool) -> str:
 def rollout_differences(record: Raw) -> list[str]:
     """Compare the end with that of each simulated order, until one is the same.
 
-    Besides what `differences` compares, the same pods must have survived, as after an update in place.
+    Besides what `differences` compares, the same pods must have survived, as after an update in
+    place.
     """
     first = {own["metadata"]["uid"] for own in record["before"]["items"]}
 
@@ -71,7 +72,7 @@ def rollout_differences(record: Raw) -> list[str]:
         return {
             "pod": name,
             "node": node,
-            "image": image + " kept" * (uid in first),
+            "image": image + (" kept" if uid in first else ""),
             "ready": ready,
         }
 
@@ -120,7 +121,7 @@ def _near_the_closest(tried: list[tuple[int, Choices, list[str]]], start: int) -
 
 
 def _fields(pod: Pod, record: Raw) -> str:
-    """Return all that decides where a pod may run, without what depends on its group or its leader."""
+    """Return all that decides where a pod may run, except what depends on its group or leader."""
     spec = as_document(pod.spec)
     fields: dict[str, Any] = {key: spec[key] for key in _RULES if spec.get(key)}
     fields["tolerations"] = sorted(

@@ -189,7 +189,7 @@ def _pod_spec(draw: Random) -> Raw:
 def resource(operator: str, seed: str) -> Scenario:
     """Return a new workload in a roomy cluster. Most have a fault that keeps some pods Pending."""
     draw = Random(seed)
-    kind = draw.choice((*KINDS[operator] * 2, *["DaemonSet"] * (operator == "kruise")))
+    kind = draw.choice((*KINDS[operator] * 2, *(["DaemonSet"] if operator == "kruise" else [])))
     item = deployment("web", draw.randint(1, 3), "1")
     item["spec"]["template"]["spec"] = _pod_spec(draw)
     item = _custom(draw, kind, item, HOST)

@@ -1,4 +1,7 @@
-"""Plays the kubelets of many small clusters. Unlike live/machines.py, they know updates in place."""
+"""Plays the kubelets of many small clusters.
+
+Unlike live/machines.py, they know updates in place.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,10 @@ class Kubelets:
         self._events.put({"type": "ERROR"})
 
     def settle(self, seconds: float, limit: float = 120) -> set[str]:
-        """Act until no pod has changed for so long. Return the namespaces that never came to rest."""
+        """Act until no pod has changed for so long.
+
+        Return the namespaces that never came to rest.
+        """
         begun = last = time.monotonic()
         changed: dict[str, float] = {}
         while (now := time.monotonic()) < last + seconds and now < begun + limit:
@@ -90,7 +96,7 @@ class Kubelets:
 
 def _summary(event: Raw) -> str:
     pod = event["object"]
-    state = pod["status"]["phase"] + " deleted" * ("deletionTimestamp" in pod["metadata"])
+    state = pod["status"]["phase"] + (" deleted" if "deletionTimestamp" in pod["metadata"] else "")
     return (
         f"{event['type']} {pod['metadata']['name']} {pod['spec'].get('nodeName', '')[-2:]} {state}"
     )

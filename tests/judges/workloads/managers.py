@@ -25,7 +25,7 @@ def documents_in(path: Path) -> Iterator[Raw]:
 
 
 class ManagedPlane(ControlPlane):
-    """A control plane with feature gates, and with the manager that build.sh has built in `home`."""
+    """A control plane with feature gates, and the manager that build.sh has built in `home`."""
 
     def __init__(self, binaries: Path, folder: Path, home: Path, gates: Mapping[str, bool]) -> None:
         super().__init__(binaries, folder, controllers=True)
@@ -50,7 +50,7 @@ class ManagedPlane(ControlPlane):
         self.check_alive()
 
     def check_alive(self) -> None:
-        """Fail if a program has ended, so that no record shows a cluster in which nothing happens."""
+        """Fail if a program has ended, so that no record shows a cluster where nothing happens."""
         for process in self._processes:
             log = self._folder / f"{Path(process.args[0]).name}.log"
             assert process.poll() is None, f"{log.stem} has ended:\n{log.read_text()[-2000:]}"

@@ -21,7 +21,10 @@ from tests.judges.workloads.compare import fix_of
 from tests.judges.workloads.kubelets import Kubelets
 
 _PAUSE_SECONDS: Final = 3
-_LISTED: Final = "Pod ResourceQuota PodDisruptionBudget ControllerRevision StatefulSet Deployment ReplicaSet DaemonSet"
+_LISTED: Final = (
+    "Pod ResourceQuota PodDisruptionBudget ControllerRevision "
+    "StatefulSet Deployment ReplicaSet DaemonSet"
+)
 _OF_WEB: Final = "?labelSelector=app=web"
 _VERSIONS: Final = VERSIONS | {"ControllerRevision": "apps/v1"}
 _PRIORITIES: Final = (("high", 1000, None), ("low", 10, None), ("high-never", 1000, "Never"))
@@ -33,7 +36,8 @@ def _collection(item: Raw, namespace: str = "") -> str:
         item["kind"].lower(),
     )
     base = f"/apis/{version}" if "/" in version else f"/api/{version}"
-    return f"{base}{namespace and '/namespaces/'}{namespace}/{plural}{'es' if plural[-1] == 's' else 's'}"
+    ending = "es" if plural[-1] == "s" else "s"
+    return f"{base}{namespace and '/namespaces/'}{namespace}/{plural}{ending}"
 
 
 def _in_case(value: Any, case: str) -> Any:
@@ -112,7 +116,10 @@ class Recorder:
         return {"apiVersion": "v1", "kind": "List", "items": items}
 
     def _retry_pending_pods(self) -> None:
-        """Add a node that no pod selects. The scheduler may else take five minutes to retry a pod."""
+        """Add a node that no pod selects.
+
+        The scheduler may else take five minutes to retry a pod.
+        """
         room = {"cpu": "64", "memory": "1Ti", "pods": "110"}
         labels = {HOST: "spare", ZONE: "spare"}
         status = {"allocatable": room, "conditions": [{"type": "Ready", "status": "True"}]}
@@ -159,7 +166,10 @@ class Recorder:
         return records
 
     def _settle_or_drop(self, steps: dict[str, list[Raw]], seconds: float) -> None:
-        """Remove the cases in which pods preempt each other forever. They have no state to start from."""
+        """Remove the cases in which pods preempt each other forever.
+
+        They have no state to start from.
+        """
         while restless := self._kubelets.settle(seconds, limit=60) & steps.keys():
             case = max(restless, key=lambda own: len(self._kubelets.logs[own]))
             sys.stdout.write(f"{case} is not recorded: it never comes to rest before its change\n")
@@ -182,7 +192,8 @@ class Recorder:
     def _settle(self, records: Mapping[str, Raw]) -> set[str]:
         """Wait until all stand still, and return the cases that never do.
 
-        After a refusal, a controller's next retry may be minutes away, so a touch brings it forward.
+        After a refusal, a controller's next retry may be minutes away, so a touch brings it
+        forward.
         """
         while not (restless := self._kubelets.settle(STILL_SECONDS)):
             seen = sum(map(len, self._kubelets.logs.values()))

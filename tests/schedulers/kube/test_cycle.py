@@ -27,7 +27,10 @@ def test_scheduler_name_shows_a_substituted_version() -> None:
         ("1.32", "1 Insufficient cpu, 2 node(s) didn't satisfy plugin(s) [NodeAffinity]", ""),
         (
             "1.32",
-            "1 Insufficient cpu, 2 node(s) didn't satisfy plugin(s) [NodeAffinity NodeResourcesFit]",
+            (
+                "1 Insufficient cpu, "
+                "2 node(s) didn't satisfy plugin(s) [NodeAffinity NodeResourcesFit]"
+            ),
             "n1",
         ),
     ],

@@ -1,4 +1,7 @@
-"""`kubectl apply` as the real one did it: tests/judges/live/record_apply.py recorded these cases."""
+"""`kubectl apply` as the real one did it.
+
+tests/judges/live/record_apply.py recorded these cases.
+"""
 
 import gzip
 import json

@@ -1,7 +1,7 @@
 """Defaults and admission give the same objects as a real API server.
 
-The pairs were recorded from kube-apiserver 1.35.4 (tests/judges/live/record_admission.py): each manifest
-was applied, then the stored object was read.
+The pairs were recorded from kube-apiserver 1.35.4 (tests/judges/live/record_admission.py): each
+manifest was applied, then the stored object was read.
 """
 
 import json
@@ -47,7 +47,7 @@ def cases() -> list[Any]:
 
 
 def comparable(value: Any, *, under: str = "") -> Any:
-    """Plain values without empty ones, and quantities in milli, because a server normalises them."""
+    """Plain values without empty ones, and quantities in milli, as a server normalises them."""
     if isinstance(value, dict):
         parts = {
             key: amount(part) if under in QUANTITIES else comparable(part, under=key)

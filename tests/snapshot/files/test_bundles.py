@@ -394,7 +394,10 @@ def test_an_empty_list_in_a_bundle_means_that_there_are_none(tmp_path: Path) -> 
 
 
 def test_cluster_info_dump_in_one_file_is_read(tmp_path: Path) -> None:
-    log = "==== START logs for container c of pod shop/p1 ====\n{\n==== END logs for container c ====\n"
+    log = (
+        "==== START logs for container c of pod shop/p1 ====\n{\n"
+        "==== END logs for container c ====\n"
+    )
     path = tmp_path / "dump.txt"
     path.write_text(
         "\n".join((listed("NodeList", item("n1")), listed("PodList", item("p1", "shop")), log))

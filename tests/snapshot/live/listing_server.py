@@ -56,7 +56,10 @@ class ListingServer:
         ]
         start = int(stated.get("continue", 0))
         end = len(items) if "resourceVersion" in stated else start + int(stated["limit"])
-        page = {"metadata": {"continue": str(end) * (end < len(items))}, "items": items[start:end]}
+        page = {
+            "metadata": {"continue": (str(end) if end < len(items) else "")},
+            "items": items[start:end],
+        }
         return HttpResponse(200, {}, json.dumps(page).encode())
 
     def _discovery(self) -> Raw:

@@ -1,4 +1,4 @@
-"""Nothing that a kubeconfig keeps secret is printed, whatever goes wrong and however it is given."""
+"""No secret of a kubeconfig is printed, whatever goes wrong and however it is given."""
 
 from __future__ import annotations
 

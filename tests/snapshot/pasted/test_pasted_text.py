@@ -217,9 +217,11 @@ def test_first_step_is_for_most_of_the_nodes_that_the_pod_may_use(reasons, advic
 @pytest.mark.parametrize("between_words", [True, False])
 def test_wrapped_message_is_read_to_its_end(width, between_words):
     row = (
-        "  Warning  FailedCreatePodSandBox  1s (x9 over 40m)  kubelet  Failed to create pod sandbox: "
+        "  Warning  FailedCreatePodSandBox  1s (x9 over 40m)  "
+        "kubelet  Failed to create pod sandbox: "
         'rpc error: code = Unknown desc = failed to setup network for sandbox "0a1b2c": plugin '
-        'type="aws-cni" name="aws-cni" failed (add): add cmd: failed to assign an IP address to container'
+        'type="aws-cni" name="aws-cni" failed (add): add cmd: '
+        "failed to assign an IP address to container"
     )
     cut = [row[at : at + width] for at in range(0, len(row), width)]
     lines = textwrap.wrap(row, width, break_on_hyphens=False) if between_words else cut
@@ -228,7 +230,10 @@ def test_wrapped_message_is_read_to_its_end(width, between_words):
 
 
 def test_two_known_words_stay_apart_although_other_breaks_look_like_a_terminal():
-    row = "  Warning  FailedScheduling  5s  default-scheduler  0/1 nodes are available: 1 node(s) didn't have free"
+    row = (
+        "  Warning  FailedScheduling  5s  default-scheduler  0/1 nodes are available: "
+        "1 node(s) didn't have free"
+    )
     other = f"{'  Normal  Note  9s  agent  ':x<{len(row)}}\nyz\n"
 
     found = diagnosis(f"Events:\n{other * 2}{row}\nports for the requested pod ports.\n")
@@ -251,9 +256,15 @@ def test_damage_of_several_objects_is_one_warning():
         MESSAGE,
         f'It says "{MESSAGE}" What now?',
         f"Events:\n{ROW}",
-        f"LAST SEEN   TYPE   REASON   OBJECT   MESSAGE\n7s   Warning   FailedScheduling   pod/a   {MESSAGE}",
+        (
+            "LAST SEEN   TYPE   REASON   OBJECT   MESSAGE\n"
+            f"7s   Warning   FailedScheduling   pod/a   {MESSAGE}"
+        ),
         f"7s (x2 over 1m)   Warning   FailedScheduling   Pod/a   {MESSAGE}",
-        f"NAME   READY   STATUS    RESTARTS   AGE\nweb    0/1     Pending   0          5m\n\n{MESSAGE}",
+        (
+            "NAME   READY   STATUS    RESTARTS   AGE\n"
+            f"web    0/1     Pending   0          5m\n\n{MESSAGE}"
+        ),
         f"```yaml\nkind: Pod\nmetadata: {{name: web}}\n```\nfails with\n```\n{ROW}```\n",
     ],
 )
@@ -316,7 +327,10 @@ def test_pod_without_nodes_gets_its_own_fields_and_a_next_step(reason, fact, com
 @pytest.mark.parametrize(
     "other",
     [
-        "Name:       db\nNamespace:  shop\nSelector:   a=b\nIP:         10.0.0.1\nEndpoints:  <none>\n",
+        (
+            "Name:       db\nNamespace:  shop\nSelector:   a=b\n"
+            "IP:         10.0.0.1\nEndpoints:  <none>\n"
+        ),
         "NAME    READY   STATUS    RESTARTS   AGE\nweb-2   0/1     Pending   0          5m\n",
     ],
 )
@@ -331,7 +345,10 @@ def test_event_without_an_age_is_read():
 
 
 def test_break_between_two_words_keeps_them_apart():
-    row = '  Warning  FailedMount  9m  kubelet  MountVolume.SetUp failed for volume "a" : secret "b" not'
+    row = (
+        '  Warning  FailedMount  9m  kubelet  MountVolume.SetUp failed for volume "a" : '
+        'secret "b" not'
+    )
 
     assert diagnosis(f"Events:\n{row}\nfound\n")["code"] == "missing-configuration"
 

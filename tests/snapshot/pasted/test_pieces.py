@@ -109,7 +109,8 @@ CASES = {
     # Nothing decisive is dropped.
     "a namespace that only a later event has": Case(
         "Events:\n  Normal  Scheduled  1h  default-scheduler  Successfully assigned web to n1\n"
-        '  Warning  FailedMount  1m  kubelet  Unable to mount volumes for pod "web_shop(ef8246c4)": '
+        "  Warning  FailedMount  1m  kubelet  Unable to mount "
+        'volumes for pod "web_shop(ef8246c4)": '
         "timeout expired\n",
         "shop/web is Pending on n1",
         never=("kubectl describe",),
@@ -131,7 +132,8 @@ CASES = {
         "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data}\n"
         "spec: {accessModes: [ReadWriteMany], resources: {requests: {storage: 5Gi}}}\n"
         "$ kubectl get pv\n"
-        "NAME  CAPACITY  ACCESS MODES  RECLAIM POLICY  STATUS     CLAIM  STORAGECLASS  REASON  AGE\n"
+        "NAME  CAPACITY  ACCESS MODES  RECLAIM POLICY  STATUS     "
+        "CLAIM  STORAGECLASS  REASON  AGE\n"
         "pv1   10Gi      RWO           Retain          Available                               5m\n"
         "$ kubectl get pvc\n"
         "NAME  STATUS   VOLUME  CAPACITY  ACCESS MODES  STORAGECLASS  AGE\n"

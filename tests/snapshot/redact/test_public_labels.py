@@ -112,7 +112,9 @@ NOT_KEPT = {
     "ADDRESS_LIMITED_LABELS": "prefixes, after which a user's own words may follow",
     "Provider.unknown_labels": "prefixes",
     "MACHINE_LABELS[]": "texts for messages",
-    "PodRules.labels": "for the pods that `check` derives; the test of sets has those that are read",
+    "PodRules.labels": (
+        "for the pods that `check` derives; the test of sets has those that are read"
+    ),
     "PodRules.labels[]": "likewise",
     "Additions.labels": "the fields of sets of pods",
     "Additions.labels[][]": "for the pods that `check` derives",

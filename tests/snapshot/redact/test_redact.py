@@ -1,4 +1,7 @@
-"""Redaction hides names and keeps relations; tests/answers/test_take_snapshot.py compares the results."""
+"""Redaction hides names and keeps relations.
+
+tests/answers/test_take_snapshot.py compares the results.
+"""
 
 from __future__ import annotations
 

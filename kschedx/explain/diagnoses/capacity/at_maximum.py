@@ -1,4 +1,4 @@
-"""The diagnoses for nodes that run their maximum of pods, and an autoscaler that can add no node."""
+"""The diagnoses for nodes that run their maximum of pods, and an autoscaler that can add none."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ class SlotHolders(Record):
 def slot_holders(nodes: Sequence[str], evidence: Evidence) -> SlotHolders | None:
     """Return the group that holds more than half of the nodes' slots; None if there is none."""
     nodes = nodes[:_MAX_NODES]
-    pods = [own.pod for name in nodes for own in evidence.cluster.nodes[name].pods]
+    pods = [view.pod for name in nodes for view in evidence.cluster.nodes[name].pods]
     movable = [pod for pod in pods if not is_one_per_node(pod)]
 
     def by_owner(pod: Pod) -> Iterator[str]:
@@ -72,7 +72,7 @@ def slot_holders(nodes: Sequence[str], evidence: Evidence) -> SlotHolders | None
         for pod in movable:
             for key in keys_of(pod):
                 groups.setdefault((key, pod.namespace), []).append(pod)
-        most = [key for key, own in groups.items() if len(own) * 2 > len(pods)]
+        most = [key for key, members in groups.items() if len(members) * 2 > len(pods)]
         if most := [key for key in most if len(groups[key]) >= _MIN_PODS]:
             best = max(most, key=lambda key: (len(key[0]), key))  # the longest says the most
             selector = best[0] if keys_of is _labels else ""
@@ -129,8 +129,8 @@ class NoPodSlot(LacksRoom):
                 left, in_all = show_each(CPU, free, total)
                 yield remark(
                     "slots-not-usage",
-                    f"{name} runs its maximum of {full.allocatable} pods, although {left} of its {in_all} "
-                    "cpu are not requested",
+                    f"{name} runs its maximum of {full.allocatable} pods, "
+                    f"although {left} of its {in_all} cpu are not requested",
                     node.node,
                     pods=full.pods,
                     allocatable_pods=full.allocatable,
@@ -151,7 +151,9 @@ class NoPodSlot(LacksRoom):
             where = "there" if held.nodes == len(shortage.nodes) else f"on {held.nodes} of them"
             unready = sum(not pod.ready for pod in held.pods)
             state = f", with {unready} not Ready" if unready else ""
-            yield f"Pods {held.words} hold {len(held.pods)} of the {held.total} slots {where}{state}."
+            yield (
+                f"Pods {held.words} hold {len(held.pods)} of the {held.total} slots {where}{state}."
+            )
         daemons = sum(is_one_per_node(pod.pod) for pod in node.pods)
         if daemons and daemons * 2 >= self.limit:
             yield f"DaemonSets and static pods take {daemons} of the slots on {node.name}."
@@ -189,8 +191,12 @@ def more_addresses_step(node: NodeView) -> ManualStep:
 _STEPS: Final = {
     Obstacle.LIMIT: "Raise the {limit} of {group}.",
     Obstacle.QUOTA: "Raise the quota in your cloud account, or free some of it.",
-    Obstacle.NO_MACHINE: "Allow another instance type or zone, as the cloud has no such machine now.",
-    Obstacle.NOT_READY: "Repair or remove the group's nodes that are not Ready, unless they are new.",
+    Obstacle.NO_MACHINE: (
+        "Allow another instance type or zone, as the cloud has no such machine now."
+    ),
+    Obstacle.NOT_READY: (
+        "Repair or remove the group's nodes that are not Ready, unless they are new."
+    ),
     Obstacle.FAULT: "Find out why {autoscaler} gets no working node, and repair that.",
 }
 

@@ -94,8 +94,8 @@ class RoomReserved(LacksRoom):
             room = ", ".join(f"{show(name, n)} {name}" for name, n in pod.spec_requests.items())
             yield remark(
                 "room-held-by-nomination",
-                f"{room or 'a pod slot'} on {node.name} is reserved for this pod, and not available to "
-                f"{join_names([other.key for other in others])}",
+                f"{room or 'a pod slot'} on {node.name} is reserved for this pod, "
+                f"and not available to {join_names([other.key for other in others])}",
                 node.node,
                 *(other.pod for other in others),
                 held={name: exact(name, value) for name, value in pod.spec_requests.items()},
@@ -167,7 +167,10 @@ class DaemonNodeFull(LacksRoom):
     """
 
     code = "daemon-node-full"
-    helps = "Give the DaemonSet a PriorityClass, so that its pods evict others. A new node does not help."
+    helps = (
+        "Give the DaemonSet a PriorityClass, so that its pods evict others. "
+        "A new node does not help."
+    )
     shows_funnel = False
 
     node: str
@@ -181,7 +184,10 @@ class DaemonNodeFull(LacksRoom):
         return cls(shortage.resource, shortage.closest) if tied else None
 
     def lack(self, evidence: Evidence) -> str:
-        return f"{self.node}, the node of this DaemonSet pod, has {too_little(shortage_of(evidence), evidence)}"
+        return (
+            f"{self.node}, the node of this DaemonSet pod, "
+            f"has {too_little(shortage_of(evidence), evidence)}"
+        )
 
     def shared_reason(self, evidence: Evidence) -> str:
         lacks = "no free pod slot" if self.resource == PODS else f"too little free {self.resource}"
@@ -189,7 +195,10 @@ class DaemonNodeFull(LacksRoom):
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         yield from tell_shortage(shortage, evidence)
-        yield f"{evidence.own_workload} needs a pod on this very node, so room on other nodes does not help."
+        yield (
+            f"{evidence.own_workload} needs a pod on this very node, "
+            "so room on other nodes does not help."
+        )
         yield from tell_holder(shortage, evidence)
         yield from tell_request(self.resource, evidence)
 
@@ -249,8 +258,8 @@ class ResourceUsedUp(LacksRoom):
             yield from tell_request(self.resource, evidence)
         yield from tell_holder(shortage, evidence)
         holders = _holders(shortage, evidence)
-        if list(holders) == [own := evidence.own_workload]:
-            yield f"Only {own} itself uses them, so it asks for more than these nodes have."
+        if list(holders) == [workload := evidence.own_workload]:
+            yield f"Only {workload} itself uses them, so it asks for more than these nodes have."
         elif len(shortage.nodes) > 1 and holders:
             named = [f"{n} for {format_age(age)}" if age else n for n, age in holders.items()]
             yield f"They are held by {few_names(named)}."
@@ -285,12 +294,12 @@ def _holders(shortage: Shortage, evidence: Evidence) -> dict[str, int]:
 
 def _tell_rivals(resource: str, evidence: Evidence) -> Iterator[str]:
     """Yield a sentence if the scheduler has recorded the same shortage for many pods of others."""
-    own = evidence.pod.metadata.controller
+    controller = evidence.pod.metadata.controller
     rivals = [
         other.requests.get(resource, 0)
         for other in evidence.cluster.waiting.values()
         if other.key != evidence.pod.key
-        and (own is None or other.pod.metadata.controller != own)
+        and (controller is None or other.pod.metadata.controller != controller)
         and any(f"Insufficient {resource}" in c.message for c in other.pod.status.conditions)
     ]
     if len(rivals) > MAX_NAMES_LISTED:
@@ -299,7 +308,7 @@ def _tell_rivals(resource: str, evidence: Evidence) -> Iterator[str]:
 
 
 class NodesFull(LacksRoom):
-    """The nodes that the pod may use are large enough, but other pods have requested their capacity.
+    """The nodes that the pod may use are large enough, but other pods request their capacity.
 
     The scheduler counts requests, not actual usage. An idle node can therefore be full.
     """
@@ -356,7 +365,10 @@ class NodesFull(LacksRoom):
         if defaults := _deciding_defaults(shortage, evidence):
             unit, node = evidence.unit(self.resource), evidence.cluster.nodes[shortage.closest]
             share, in_all = unit.number(defaults[1]), unit.number(node.requested[self.resource])
-            yield f"Defaults of {defaults[0]} make up {share} of the {in_all} that pods request on {node.name}."
+            yield (
+                f"Defaults of {defaults[0]} make up {share} of the {in_all} "
+                f"that pods request on {node.name}."
+            )
         yield from tell_holder(shortage, evidence)
         if origin or wait_step(evidence) or not shortage.common:
             return
@@ -367,8 +379,8 @@ class NodesFull(LacksRoom):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if defaults := _deciding_defaults(shortage_of(evidence), evidence):
             yield ManualStep(
-                f"If the pods use less, lower the default {self.resource} request of {defaults[0]}, "
-                "or give their containers explicit requests.",
+                f"If the pods use less, lower the default {self.resource} request of "
+                f"{defaults[0]}, or give their containers explicit requests.",
                 ("A new default only reaches pods that are recreated.",),
                 approach=Approach.CORRECT,
             )
@@ -459,8 +471,8 @@ def _equal_priority(attempt: Attempt, cluster: ClusterView) -> Iterator[Remark]:
     if priorities and min(priorities) == pod_priority:
         yield remark(
             "victims-of-equal-priority",
-            f"no pod on {join_names(names)} has a lower priority than this one ({pod_priority}); preemption does "
-            "not evict pods of equal priority",
+            f"no pod on {join_names(names)} has a lower priority than this one ({pod_priority}); "
+            "preemption does not evict pods of equal priority",
             *(node.node for node in nodes),
             priority=pod_priority,
             node_count=len(nodes),

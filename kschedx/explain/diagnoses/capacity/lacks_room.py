@@ -139,7 +139,10 @@ def tell_request(resource: str, evidence: Evidence) -> Iterator[str]:
     parts = sorted(request.parts, key=lambda part: -part.amount)
     if parts and parts[0].kind is PartKind.POD_LEVEL:
         instead = f", instead of its containers' {unit.number(request.containers)}"
-        yield f"The {resource} request comes from the pod's spec.resources{instead if request.containers else ''}."
+        yield (
+            f"The {resource} request comes from the pod's "
+            f"spec.resources{instead if request.containers else ''}."
+        )
     elif origin is not None and not request.init_container:
         yield origin.sentence(unit)
     elif len(parts) > 1:
@@ -151,7 +154,10 @@ def tell_request(resource: str, evidence: Evidence) -> Iterator[str]:
         yield f"The {resource} request is {few_names(named)}{together}."
     elif request.init_container:
         after = "more than the containers that run after it"
-        yield f"Init container {request.init_container} decides the {resource} request: it needs {after}."
+        yield (
+            f"Init container {request.init_container} decides the {resource} request: "
+            f"it needs {after}."
+        )
     name = resource in KUBELET_RESOURCES and limit_as_request(pod, resource, evidence.snapshot)
     if name:
         yield f"Container {name} sets only a limit, which then counts as its request."
@@ -177,7 +183,7 @@ def tell_holder(shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         return
     unit, size = evidence.unit(resource), node.allocatable.get(resource, 0)
     large = [pod for pod in holders if pod.requests[resource] * LARGE_SHARE >= size]
-    for pod in sorted(large, key=lambda own: -own.requests[resource]):
+    for pod in sorted(large, key=lambda view: -view.requests[resource]):
         held, name = unit.number(pod.requests[resource]), evidence.name(pod.key)
         if is_resized(pod.pod):
             yield f"Pod {name} is being resized, and the scheduler already counts {held} for it."

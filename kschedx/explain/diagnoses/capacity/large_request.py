@@ -59,7 +59,7 @@ _CLEARLY_LESS: Final = 0.75
 
 
 class PodTooLarge(LacksRoom):
-    """The pod is too large for every node that it may use, even if only DaemonSet pods ran there."""
+    """The pod is too large for every node that it may use, even with only DaemonSet pods there."""
 
     code = "pod-too-large"
     helps = "Check the request and its unit. Lower it, or add a larger node."
@@ -138,7 +138,9 @@ class PodTooLarge(LacksRoom):
         size = evidence.cluster.nodes[node].allocatable.get(self.resource, 0)
         if self.usable < size and self.requested <= self.largest:
             taken = unit.number(size - self.usable)
-            yield f"{node} has {unit.number(size)}, of which {self._daemons(node, evidence)} {taken}."
+            yield (
+                f"{node} has {unit.number(size)}, of which {self._daemons(node, evidence)} {taken}."
+            )
         else:
             yield "It would not fit even if no other pod ran there."
             free = shortage.most_free(self.resource)
@@ -194,10 +196,10 @@ class PodTooLarge(LacksRoom):
         others = agree(len(running), "its other pod requests", "its other pods request")
         specs = [(sibling.spec, others) for sibling in running]
         specs += [(old.template.spec, "an older revision requests") for old in reversed(sets)]
-        own = self._by_container(pod.spec)
+        by_container = self._by_container(pod.spec)
         for number, (spec, who) in enumerate(specs):
             for name, after in self._by_container(spec).items():
-                before = own.get(name, 0)
+                before = by_container.get(name, 0)
                 if after and self.requested - before + after <= self.usable:
                     mixed = number < len(running) and any(
                         self._by_container(p.spec).get(name) != after for p in running
@@ -221,8 +223,10 @@ class PodTooLarge(LacksRoom):
             yield (edit,)
         elif (edit := self._mistake(evidence)) is not None:
             shortage = shortage_of(evidence)
-            others = (self._of(shortage, own) for own in shortage.common if own != self.resource)
-            yield edit, *filter(None, (own._mistake(evidence) for own in others))
+            others = (
+                self._of(shortage, other) for other in shortage.common if other != self.resource
+            )
+            yield edit, *filter(None, (too_large._mistake(evidence) for too_large in others))
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
         """Advise lowering the pod's requests, unless one of the offered fixes already does so."""
@@ -310,7 +314,7 @@ class RequestRaised(LacksRoom):
 
     requested: int
     source: str
-    """What raised the request: "vpa", "limit-range", "injected-container", "autopilot" or "admission"."""
+    """Its source: "vpa", "limit-range", "injected-container", "autopilot" or "admission"."""
     name: str
     """The name of the VerticalPodAutoscaler, LimitRange or injected container; may be empty."""
     added: int
@@ -353,9 +357,13 @@ class RequestRaised(LacksRoom):
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         origin, unit = self._origin(evidence), evidence.unit(self.resource)
         if origin.source is Source.LIMIT_RANGE:
-            yield f"Container {origin.container} sets no request, so it gets the namespace's default."
+            yield (
+                f"Container {origin.container} sets no request, so it gets the namespace's default."
+            )
         elif origin.source is Source.INJECTED_CONTAINER:
-            yield f"That container is not in the template, and requests {unit.number(origin.after)}."
+            yield (
+                f"That container is not in the template, and requests {unit.number(origin.after)}."
+            )
         elif origin.before is not None:
             before = f"only {unit.number(origin.before)}" if origin.before else "none"
             yield f"In the template, container {origin.container} requests {before}."

@@ -70,7 +70,10 @@ class DevicesUnhealthy(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         healthy = f"only {self.healthy}" if self.healthy else "none"
-        yield f"{self.node} has {self.capacity} {self.resource}, but its kubelet reports {healthy} as healthy."
+        yield (
+            f"{self.node} has {self.capacity} {self.resource}, "
+            f"but its kubelet reports {healthy} as healthy."
+        )
         need = evidence.attempt.pod.spec_requests[self.resource]
         used = evidence.cluster.nodes[self.node].requested.get(self.resource, 0)
         yield f"The pod requests {need}{f', and other pods hold {used}' if used else ''}."
@@ -177,8 +180,8 @@ class ResourceMissing(LacksRoom):
             kubelets = agree(len(nodes), "its kubelet does", "their kubelets do")
             yield remark(
                 "resource-not-reported",
-                f"{join_names([node.name for node in nodes])}: {resource} is missing in status.allocatable, "
-                f"because {kubelets} not report it, not because it is used up",
+                f"{join_names([node.name for node in nodes])}: {resource} is missing in "
+                f"status.allocatable, because {kubelets} not report it, not because it is used up",
                 *(node.node for node in nodes),
                 resource=resource,
                 node_count=len(nodes),
@@ -209,7 +212,10 @@ class ResourceMissing(LacksRoom):
         if self.hardware:
             yield f"The labels or the status of {few_names(self.hardware)} show the hardware."
         if actor.state is ActorState.READY:
-            yield f"The device plugin's pod {evidence.name(self.plugin)} on {actor.node} is Ready, but publishes no such device."
+            yield (
+                f"The device plugin's pod {evidence.name(self.plugin)} on {actor.node} is Ready, "
+                "but publishes no such device."
+            )
         elif actor.state is ActorState.ABSENT:
             yield f"That resource comes from {actor.name}, which was not found there."
         elif actor.known.name and actor.program is None:
@@ -227,7 +233,10 @@ class ResourceMissing(LacksRoom):
         elif self.resource in KUBELET_RESOURCES:
             node = shortage_of(evidence).nodes[0]
             yield reading_step(
-                f"Find out why the kubelet does not report {self.resource}: read its log and its configuration on {node}.",
+                (
+                    f"Find out why the kubelet does not report {self.resource}: "
+                    f"read its log and its configuration on {node}."
+                ),
                 kubectl("describe", "node", node),
             )
         else:
@@ -246,7 +255,10 @@ class ResourceMissing(LacksRoom):
         elif actor.state is ActorState.UNKNOWN and not actor.known.name:
             nodes = few_names(shortage_of(evidence).nodes)
             yield ManualStep(
-                f"Check that an agent on {nodes} publishes {self.resource}, such as a device plugin.",
+                (
+                    f"Check that an agent on {nodes} publishes {self.resource}, "
+                    "such as a device plugin."
+                ),
                 ("If it was set up just now, wait. Otherwise install or repair it.",),
             )
         elif actor.state in (ActorState.UNKNOWN, ActorState.ABSENT):

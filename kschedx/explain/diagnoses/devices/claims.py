@@ -78,7 +78,9 @@ class DeviceClaimNotCreated(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.exists is False:
-            yield "The scheduler ignores the pod until its claim has been created from that template."
+            yield (
+                "The scheduler ignores the pod until its claim has been created from that template."
+            )
         else:
             yield "The scheduler ignores the pod until kube-controller-manager creates the claim."
         if self.similar:
@@ -139,8 +141,8 @@ class DeviceClassMissing(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield (
-            f"Request {self.request} of ResourceClaim {evidence.name(self.claim)} names that class, "
-            "so the scheduler checks no node."
+            f"Request {self.request} of ResourceClaim {evidence.name(self.claim)} names "
+            "that class, so the scheduler checks no node."
         )
         if self.classes:
             yield f"The cluster has {few_names(self.classes)}."
@@ -157,7 +159,7 @@ class DeviceClassMissing(Diagnosis):
 
 
 class DeviceSelectorFails(Diagnosis):
-    """A CEL selector in the pod's claim or its DeviceClass is invalid, or raises an error for a device.
+    """A CEL selector in the pod's claim or its DeviceClass is invalid, or fails for a device.
 
     Typically the selector reads an attribute that one device lacks. An error for a single device
     aborts the whole scheduling attempt.
@@ -173,7 +175,7 @@ class DeviceSelectorFails(Diagnosis):
     selector: int
     """The selector's position in its list, starting at 1."""
     device: str
-    """The device that causes the error, as "driver/pool/device"; empty if the selector is invalid."""
+    """The device that causes the error, as "driver/pool/device"; empty for an invalid selector."""
     error: str
 
     @classmethod
@@ -249,7 +251,9 @@ _STEPS: Final = {
     "correct its name in the pod.",
     devices.DeviceClaimBeingDeleted.code: "Create ResourceClaim {name} again once it is gone.",
     devices.DeviceClaimOfAnotherPod.code: "Recreate the pod, so that it gets its own claim.",
-    devices.MappedClaimInUse.code: "Give each pod a claim of its own, with a ResourceClaimTemplate.",
+    devices.MappedClaimInUse.code: (
+        "Give each pod a claim of its own, with a ResourceClaimTemplate."
+    ),
     devices.PoolBlocksAll.code: "Read the log of the driver that publishes the pool.",
     devices.DeviceNotReady.code: "Read the log of the device's driver.",
     devices.OptionalOperationsMissing.code: "Upgrade the kubelets of the nodes with the devices.",

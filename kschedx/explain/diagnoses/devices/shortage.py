@@ -133,7 +133,7 @@ def _drivers_of(device_class: str, cluster: ClusterView) -> tuple[str, ...]:
 
 
 def missing_plugin(need: Need, evidence: Evidence) -> Iterator[Remark]:
-    """Yield a remark if the DaemonSet of a device plugin or a DRA driver does not run on the nodes."""
+    """Yield a remark if the nodes lack the DaemonSet of a device plugin or a DRA driver."""
     actor = evidence.actor(need)
     item = actor.program.workload if actor.program is not None else None
     if not isinstance(item, DaemonSet) or actor.state in (ActorState.READY, ActorState.UNKNOWN):
@@ -144,7 +144,10 @@ def missing_plugin(need: Need, evidence: Evidence) -> Iterator[Remark]:
     problem = "its node selector or tolerations exclude" if excluded else "it has no Ready pod on"
     yield remark(
         "device-plugin-missing",
-        f"check whether DaemonSet {key_of(item)} should report {need.name}: {problem} {join_names(need.nodes)}",
+        (
+            f"check whether DaemonSet {key_of(item)} should report {need.name}: "
+            f"{problem} {join_names(need.nodes)}"
+        ),
         item,
         daemon_set=key_of(item),
         reports=need.name,
@@ -159,7 +162,10 @@ def _unhealthy(node: NodeView, resource: str) -> Iterator[Remark]:
     if 0 < healthy < total:
         yield remark(
             "unhealthy-devices",
-            f"{node.name} has {total} {resource}, but its kubelet reports only {healthy} as healthy",
+            (
+                f"{node.name} has {total} {resource}, "
+                f"but its kubelet reports only {healthy} as healthy"
+            ),
             node.node,
             node=node.name,
             resource=resource,
@@ -169,7 +175,7 @@ def _unhealthy(node: NodeView, resource: str) -> Iterator[Remark]:
 
 
 class NoDevicesPublished(Diagnosis):
-    """The pod claims devices of a class, but no driver has published any on the nodes that it may use.
+    """The pod claims devices of a class, but no driver publishes any on the nodes that it may use.
 
     The DRA driver is not installed, does not run on these nodes, has found no hardware, or has
     published an incomplete or invalid pool.
@@ -325,7 +331,7 @@ def _holders(shortage: DeviceShortage, evidence: Evidence) -> Iterator[str]:
 
 
 class UnsuitableDevices(Diagnosis):
-    """Nodes have devices of the requested class, but too few match the claim, even if all were free.
+    """Nodes have devices of the requested class, but too few match the claim, free or not.
 
     The claim asks for more devices than a node has, or its selector or a constraint excludes them.
     The devices may also be tainted, or need a feature gate that is off.
@@ -343,7 +349,7 @@ class UnsuitableDevices(Diagnosis):
     devices: int
     """The number of devices of the class on that node."""
     obstacle: str
-    """The code of the main reason why the devices are unsuitable; empty if there are just too few."""
+    """The code of the main reason why the devices are unsuitable; empty if there are too few."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:

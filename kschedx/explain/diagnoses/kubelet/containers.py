@@ -124,14 +124,20 @@ class WrongPlatform(PlacedDiagnosis):
     """
 
     code = "wrong-platform"
-    helps = "Select nodes by kubernetes.io/os or kubernetes.io/arch, or build the image for the platform."
+    helps = (
+        "Select nodes by kubernetes.io/os or kubernetes.io/arch, "
+        "or build the image for the platform."
+    )
     waiting = "The kubelet keeps trying, and a pod never moves to another node."
 
     image: str
     os: str
     architecture: str
     reported: bool
-    """Whether the runtime reported the mismatch. If not, it is inferred, as the node runs Windows."""
+    """Whether the runtime reported the mismatch.
+
+    If not, it is inferred, as the node runs Windows.
+    """
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
@@ -162,13 +168,15 @@ class WrongPlatform(PlacedDiagnosis):
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
         yield report_sentence(evidence)
         if not _selects(evidence.pod, self._key()):
-            yield f"The scheduler does not look at images, and the pod does not select {self._key()}."
+            yield (
+                f"The scheduler does not look at images, and the pod does not select {self._key()}."
+            )
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        key, own = self._key(), self.os if self.os == _WINDOWS else self.architecture
-        values = [node.labels.get(key, own) for node in evidence.snapshot.all(Node).values()]
-        others = [value for value in values if value != own]
-        if own and others and not _selects(evidence.pod, key):
+        key, platform = self._key(), self.os if self.os == _WINDOWS else self.architecture
+        values = [node.labels.get(key, platform) for node in evidence.snapshot.all(Node).values()]
+        others = [value for value in values if value != platform]
+        if platform and others and not _selects(evidence.pod, key):
             value = max(sorted(set(others)), key=others.count)
             add = "Add" if self.reported else "If the image is not for Windows, add"
             action = f"{add} the nodeSelector {key}: {value} to {evidence.own_workload}."
@@ -181,7 +189,10 @@ class WrongPlatform(PlacedDiagnosis):
 
 def _selects(pod: Pod, key: str) -> bool:
     """Return whether the pod's selector or required node affinity has this label key."""
-    keys = {*pod.spec.node_selector, *(own.key for own in required_expressions(pod.spec))}
+    keys = {
+        *pod.spec.node_selector,
+        *(requirement.key for requirement in required_expressions(pod.spec)),
+    }
     return not keys.isdisjoint((key, f"beta.{key}"))
 
 
@@ -281,7 +292,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
         failure = progress.symptom
         if failure is None or failure.reason not in RUNTIME_FAILURES or progress.normal:
             return None
-        meanings = {own.meaning for own in failure.phrases}
+        meanings = {phrase.meaning for phrase in failure.phrases}
         blamed = Meaning.MEMORY_LIMIT in meanings
         if not (blamed or meanings <= _VAGUE):
             return None
@@ -308,7 +319,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
         whose = evidence.own_workload
         if self.container:
             whose = f"container {self.container} in {whose}"
-        to = ", for example to 64Mi" * (amount(MEMORY, self.limit) < TINY_MEMORY_LIMIT)
+        to = ", for example to 64Mi" if amount(MEMORY, self.limit) < TINY_MEMORY_LIMIT else ""
         action = f"Raise the memory limit of {whose}{to}."
         yield step_for(evidence, action, in_template=True, approach=Approach.CORRECT)
 
@@ -318,7 +329,7 @@ def _bytes(container: Container) -> int:
 
 
 def _limited(pod: Pod, failing: Container | None) -> tuple[Container, ...]:
-    """Return the containers whose limits together bound the failing container, or else the sandbox."""
+    """Return the containers whose limits bound the failing container, or else the sandbox."""
     if failing is not None and _bytes(failing):
         return (failing,)
     if pod.spec.resources is not None and _bytes(whole := Container(resources=pod.spec.resources)):
@@ -326,7 +337,9 @@ def _limited(pod: Pod, failing: Container | None) -> tuple[Container, ...]:
     inits, containers = pod.spec.init_containers, pod.spec.containers
     if not all(map(_bytes, (*inits, *containers))):
         return ()  # the pod's cgroup has a limit only if every container has one
-    return max((containers, *((each,) for each in inits)), key=lambda own: sum(map(_bytes, own)))
+    return max(
+        (containers, *((each,) for each in inits)), key=lambda running: sum(map(_bytes, running))
+    )
 
 
 class InitContainerUnfinished(PlacedDiagnosis):

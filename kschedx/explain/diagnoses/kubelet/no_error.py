@@ -72,7 +72,10 @@ class OwnNodeDown(PlacedDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
         if self.pinned and self.ready == "Gone":
-            yield f"So the pods of {evidence.own_workload} bypass the scheduler, and no kubelet starts them."
+            yield (
+                f"So the pods of {evidence.own_workload} bypass the scheduler, "
+                "and no kubelet starts them."
+            )
             return
         node = evidence.snapshot.get(Node, self.node)
         if node is not None and (fault := fault_of(node, evidence.cluster)):
@@ -88,14 +91,17 @@ class OwnNodeDown(PlacedDiagnosis):
         then = "its controller creates another" if replaced else "nothing replaces it"
         if self.pinned:
             until = "joins the cluster" if self.ready == "Gone" else "recovers"
-            return f"Waiting helps only if {self.node} {until}, as each replacement gets that node too."
+            return (
+                f"Waiting helps only if {self.node} {until}, "
+                "as each replacement gets that node too."
+            )
         if self.ready == "Gone":
             return f"Kubernetes normally deletes such a pod within minutes, and {then}."
         if any(
-            own.key in ("", _TAINTS[self.ready])
-            and own.effect in ("", NO_EXECUTE)
-            and own.toleration_seconds is None
-            for own in pod.spec.tolerations
+            toleration.key in ("", _TAINTS[self.ready])
+            and toleration.effect in ("", NO_EXECUTE)
+            and toleration.toleration_seconds is None
+            for toleration in pod.spec.tolerations
         ):
             return (
                 "It waits until the node recovers, because it tolerates this state without limit."
@@ -199,7 +205,10 @@ class NotStarted(PlacedDiagnosis):
         return f"the kubelet has not created {some}its containers"
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
-        yield f"It got its node{since_placed(progress_of(evidence))}, and reports no error of a container."
+        yield (
+            f"It got its node{since_placed(progress_of(evidence))}, "
+            "and reports no error of a container."
+        )
         if self.interrupted and not latest_event(evidence.snapshot, evidence.pod, "SandboxChanged"):
             yield f"Since then {self.node} has become Ready again."
         if Event.__name__ in evidence.snapshot.unread:
@@ -253,19 +262,19 @@ def _was_interrupted(progress: StartProgress, evidence: Evidence) -> bool:
 
 
 def deletion_steps(evidence: Evidence) -> tuple[ManualStep, ...]:
-    """Return the advice to recreate the pod, unless it is static, or the input may hide the cause."""
+    """Return advice to recreate the pod, unless it is static or the input may hide the cause."""
     owner, risk = evidence.pod.metadata.controller, "The new pod may get stuck in the same way."
     is_static = owner is not None and owner.kind == "Node"
     return () if is_static or evidence.snapshot.unknown else (recreate_step(evidence, risk),)
 
 
 class KubeletSilent(PlacedDiagnosis):
-    """The pod has a node, but the kubelet there has not reported a status for any of its containers."""
+    """The pod has a node, but its kubelet has reported no status for any of its containers."""
 
     code = "kubelet-silent"
     helps = (
-        "Delete the pod if the kubelet has missed only this one. Otherwise read the kubelet's log on "
-        "the node, and restart the kubelet."
+        "Delete the pod if the kubelet has missed only this one. "
+        "Otherwise read the kubelet's log on the node, and restart the kubelet."
     )
 
     @classmethod
@@ -286,8 +295,8 @@ class KubeletSilent(PlacedDiagnosis):
         ago = since_placed(progress_of(evidence))
         yield f"The pod {f'got its node{ago}, and ' if ago else ''}has no container status."
         node = evidence.cluster.nodes.get(self.node)
-        pods = [own.pod for own in node.pods if own.key != evidence.pod.key] if node else []
-        if others := sum(own.pending and not own.status.container_statuses for own in pods):
+        pods = [pod.pod for pod in node.pods if pod.key != evidence.pod.key] if node else []
+        if others := sum(pod.pending and not pod.status.container_statuses for pod in pods):
             yield f"The same is true of {format_count(others, 'other pod')} there."
         yield from filter(None, [_sign_of_a_miss(evidence)])
 
@@ -316,16 +325,16 @@ def _is_export(evidence: Evidence) -> bool:
 
 
 def _sign_of_a_miss(evidence: Evidence) -> str:
-    """Return why the kubelet seems to work and to have missed the pod; empty if nothing shows it."""
+    """Return why the kubelet seems to work and to have missed the pod; empty without evidence."""
     progress = progress_of(evidence)
     node = evidence.cluster.nodes.get(evidence.pod.spec.node_name)
     if node is None or progress.node_ready != "True" or not progress.seconds:
         return ""
     ages = (
-        evidence.seconds_since(own.pod.metadata.creation_timestamp)
-        for own in node.pods
+        evidence.seconds_since(pod.pod.metadata.creation_timestamp)
+        for pod in node.pods
         # A kubelet starts static pods even if it does not hear from the API server.
-        if own.pod.status.container_statuses and MIRROR not in own.pod.metadata.annotations
+        if pod.pod.status.container_statuses and MIRROR not in pod.pod.metadata.annotations
     )
     if any(age is not None and age < progress.seconds for age in ages):
         return "Newer pods have been picked up there."

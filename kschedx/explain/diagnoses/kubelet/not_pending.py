@@ -68,7 +68,9 @@ class RejectedByKubelet(Diagnosis):
         yield _status_report(evidence)
         yield from self._amounts(evidence)
         if self.named_by_hand and self.error.startswith(_SCHEDULER_CHECKS):
-            yield "Its template sets spec.nodeName, which bypasses the scheduler and any autoscaler."
+            yield (
+                "Its template sets spec.nodeName, which bypasses the scheduler and any autoscaler."
+            )
 
     def origin(self, evidence: Evidence) -> Origin | None:
         return Origin.of(evidence.pod, "status")
@@ -78,7 +80,9 @@ class RejectedByKubelet(Diagnosis):
         if not request or self.node not in evidence.cluster.nodes:
             return
         now = ClosestNode.of(self.node, self.resource, evidence)
-        unit = Unit.of(self.resource, request, (now.free, *(own.amount for own in now.holders)))
+        unit = Unit.of(
+            self.resource, request, (now.free, *(holder.amount for holder in now.holders))
+        )
         sentence = (
             f"it requests {unit.amount(request, needed=True)}, and the node now has "
             f"{unit.number(now.free)} free"
@@ -97,13 +101,19 @@ class RejectedByKubelet(Diagnosis):
         if self._bypassed(evidence):
             remove = "Remove" if self.named_by_hand else "If the pod names its node, remove"
             yield ManualStep(
-                f"{remove} spec.nodeName where the pod is created. If it needs this node, use a node affinity.",
+                (
+                    f"{remove} spec.nodeName where the pod is created. "
+                    "If it needs this node, use a node affinity."
+                ),
                 ("The scheduler then keeps the next pod Pending until it fits.",),
                 in_template=True,
                 approach=Approach.CORRECT,
             )
         elif self.error.startswith(_SCHEDULER_CHECKS):
-            action = f"If this happens again, look for a restart, a static pod or a second scheduler on {self.node}."
+            action = (
+                "If this happens again, look for a restart, "
+                f"a static pod or a second scheduler on {self.node}."
+            )
             yield reading_step(action, kubectl("describe", "node", self.node))
         else:
             is_whole = Reported.of(self.error, evidence.pod.status.message).is_whole
@@ -182,7 +192,10 @@ class BeingDeleted(Diagnosis):
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         if self.finalizers:
             names = noun_and_names("finalizer", self.finalizers)
-            yield f"It stays at least until its {names} {agree(len(self.finalizers), 'is', 'are')} removed."
+            yield (
+                f"It stays at least until its {names} "
+                f"{agree(len(self.finalizers), 'is', 'are')} removed."
+            )
         elif self.node:
             yield "It stays until the kubelet has stopped it, or the node is deleted."
         elif (evidence.seconds_since(self.deadline) or 0) > CONTROLLER_SECONDS:
@@ -256,7 +269,7 @@ class NoLongerFits(Diagnosis):
         placement = evidence.placement
         if placement is None or not placement.drift or evidence.pod.pending:
             return None
-        return cls(placement.node, tuple(dict.fromkeys(own.code for own in placement.drift)))
+        return cls(placement.node, tuple(dict.fromkeys(cause.code for cause in placement.drift)))
 
     def state(self, evidence: Evidence) -> str:
         return _placed_state(evidence.pod)

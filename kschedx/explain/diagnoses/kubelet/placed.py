@@ -95,7 +95,7 @@ def since_placed(progress: StartProgress) -> str:
 
 
 def step_for(evidence: Evidence, action: str, *notes: str, **fields: Any) -> ManualStep:
-    """Return advice, with the command for the pod's events unless they are quoted whole or pasted."""
+    """Return advice, with the command for the pod's events unless they are quoted or pasted."""
     is_at_hand = symptom_of(evidence).is_whole or evidence.snapshot.unknown_of(evidence.pod)
     confirm = "" if is_at_hand else describe_command(evidence.pod)
     return ManualStep(action, notes, confirm=confirm, **fields)

@@ -58,13 +58,15 @@ class VolumeNotMounted(PlacedDiagnosis):
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
         pod = evidence.pod
         yield report_sentence(evidence)
-        if claims := [name for own in pod.spec.volumes if (name := claim_name(pod, own))]:
+        if claims := [name for volume in pod.spec.volumes if (name := claim_name(pod, volume))]:
             yield f"The pod uses {noun_and_names('claim', claims)}."
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         event, volumes = symptom_of(evidence), bound_volumes(evidence.pod, evidence.snapshot)
         drivers = [volume.spec.csi.driver for _, volume in volumes if volume.spec.csi is not None]
-        drivers += [own.csi.driver for own in evidence.pod.spec.volumes if own.csi is not None]
+        drivers += [
+            volume.csi.driver for volume in evidence.pod.spec.volumes if volume.csi is not None
+        ]
         if phrase := event.phrase(Meaning.DRIVER_NOT_REGISTERED):
             drivers = list(phrase.names) or drivers
         elif event.meaning in MOUNT_ADVICE.keys() - {
@@ -149,7 +151,7 @@ class NoIpAddress(PlacedDiagnosis):
 
 
 class SandboxNotCreated(PlacedDiagnosis):
-    """The pod has a node, but its sandbox cannot be created there, usually because of its network."""
+    """The pod has a node, but its sandbox cannot be created, usually because of its network."""
 
     code = "sandbox-not-created"
     helps = "Repair the network plugin or the container runtime on that node."
@@ -190,8 +192,14 @@ class SandboxNotCreated(PlacedDiagnosis):
         if _may_be_plugin(evidence):
             yield step_for(
                 evidence,
-                f"Check whether this pod sets up the plugin {_plugin(event)}, and so waits for itself.",
-                f"If so, remove that plugin from /etc/cni/net.d on {self.node}, and restart its kubelet.",
+                (
+                    f"Check whether this pod sets up the plugin {_plugin(event)}, "
+                    "and so waits for itself."
+                ),
+                (
+                    f"If so, remove that plugin from /etc/cni/net.d on {self.node}, "
+                    "and restart its kubelet."
+                ),
                 "Pods that start there meanwhile do not get that plugin, so cordon the node first.",
             )
             return
@@ -206,7 +214,7 @@ _OF_NETWORK: Final = (Meaning.NETWORK_FAILED, Meaning.NETWORK_NOT_READY)
 
 def _plugin(event: Reported) -> str:
     """Return the name of the CNI plugin that has failed, or "" if the event names none."""
-    named = (own.names for own in event.phrases if own.meaning is Meaning.NETWORK_FAILED)
+    named = (phrase.names for phrase in event.phrases if phrase.meaning is Meaning.NETWORK_FAILED)
     return next((names[0] for names in named if names), "")
 
 

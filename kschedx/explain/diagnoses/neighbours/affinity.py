@@ -68,13 +68,22 @@ class PartnerPending(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         names = evidence.names(self.partners, "or")
-        return f"it must run next to {names}, which {agree(len(self.partners), 'is', 'are')} Pending too"
+        return (
+            f"it must run next to {names}, "
+            f"which {agree(len(self.partners), 'is', 'are')} Pending too"
+        )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         word = domain_noun(self.topology_key)
-        yield f"Its pod affinity requires the {word} of a pod {with_labels(self.selector)}, and none has a node yet."
+        yield (
+            f"Its pod affinity requires the {word} of a pod {with_labels(self.selector)}, "
+            "and none has a node yet."
+        )
         if self.mutual:
-            yield f"{evidence.name(self.partners[0])} must in turn run next to a pod like this one, so neither can be first."
+            yield (
+                f"{evidence.name(self.partners[0])} must in turn run next to a pod like this one, "
+                "so neither can be first."
+            )
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         waiting = f"Waiting helps once {few_names(self.partners, 'or')} has a node."
@@ -134,7 +143,10 @@ class NoPartner(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         word = domain_noun(self.topology_key)
-        yield f"Its pod affinity looks for {self.selector} in {self.namespaces}, and requires the same {word}."
+        yield (
+            f"Its pod affinity looks for {self.selector} in {self.namespaces}, "
+            f"and requires the same {word}."
+        )
         if self.term_count > 1:
             yield "One and the same pod has to match all terms."
         elif typo := _misspelling(evidence):
@@ -155,7 +167,7 @@ class NoPartner(Diagnosis):
 
 
 def unmatched_affinity(evidence: Evidence) -> NoPodToBeNear | None:
-    """Return why the pod is rejected, if its required pod affinity matches no pod in the cluster."""
+    """Return why the pod is rejected, if its required pod affinity matches no pod at all."""
     left = evidence.left
     if not left or left[0].stage.permanent or not evidence.causes.examples(NoPodToBeNear):
         return None
@@ -176,13 +188,17 @@ def _in_other_namespace(evidence: Evidence) -> str:
 def _misspelling(evidence: Evidence) -> CorrectValue | None:
     """Return the correction of a label or namespace with which the affinity would find a pod."""
     pod, cluster = evidence.pod, evidence.cluster
-    placed = [own.pod for node in cluster.nodes.values() for own in node.pods]
-    namespaces, pairs = {own.namespace for own in placed}, list[tuple[str, str, str]]()
+    placed = [view.pod for node in cluster.nodes.values() for view in node.pods]
+    namespaces, pairs = {neighbour.namespace for neighbour in placed}, list[tuple[str, str, str]]()
     near = pod.spec.affinity and pod.spec.affinity.pod_affinity
     for term in near.required if near else ():
         for name in term.namespaces:
             pairs.append(("namespace", name, meant_name(name, namespaces - {name})))
-        there = [own for own in placed if own.namespace in (term.namespaces or [pod.namespace])]
+        there = [
+            neighbour
+            for neighbour in placed
+            if neighbour.namespace in (term.namespaces or [pod.namespace])
+        ]
         for unmet in unmet_labels(term.label_selector, {}):
             if meant := correction_of(unmet, there):
                 wrong = meant_name(meant.value, unmet.values) if meant.value else unmet.key
@@ -193,7 +209,7 @@ def _misspelling(evidence: Evidence) -> CorrectValue | None:
         for noun, wrong, right in pairs
         if wrong and right
     )
-    finding = (own for own in edits if _partners(cluster.view(own.apply_to_pod(pod)), cluster))
+    finding = (edit for edit in edits if _partners(cluster.view(edit.apply_to_pod(pod)), cluster))
     return next(finding, None)
 
 
@@ -243,7 +259,10 @@ class PartnerMisplaced(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         why = obstacle(groups_of(self.nodes, evidence), evidence)
         if self.topology_key == HOSTNAME:
-            return f"its pod affinity ties it to {few_names(self.nodes, 'or')}, which {why or 'cannot take it'}"
+            return (
+                f"its pod affinity ties it to {few_names(self.nodes, 'or')}, "
+                f"which {why or 'cannot take it'}"
+            )
         labels = (evidence.cluster.nodes[node].labels[self.topology_key] for node in self.nodes)
         domains = f"{domain_noun(self.topology_key)} {few_names(sorted(set(labels)), 'or')}"
         if why:
@@ -257,7 +276,10 @@ class PartnerMisplaced(Diagnosis):
             deleted = " and is being deleted" if pods[0].terminating else ""
             yield f"It must run next to pod {evidence.name(pods[0].key)}, which is there{deleted}."
         else:
-            yield f"It must run next to a pod {with_labels(self.selector)}, and all {len(pods)} are there."
+            yield (
+                f"It must run next to a pod {with_labels(self.selector)}, "
+                f"and all {len(pods)} are there."
+            )
         yield node_sentences(groups_of(self.nodes, evidence)[-1], evidence)[0]
         if self.otherwise:
             yield f"Without that rule, it would fit {few_names(self.otherwise, 'or')}."
@@ -304,7 +326,10 @@ class PartnerMisplaced(Diagnosis):
             ]
             yield remark(
                 "not-the-first-of-its-kind",
-                f"the pod matches its own affinity rule, but must now run next to {join_names(names)}",
+                (
+                    "the pod matches its own affinity rule, "
+                    f"but must now run next to {join_names(names)}"
+                ),
                 *(other.pod for other in others),
                 pod_count=len(others),
                 terminating_count=sum(other.terminating for other in others),

@@ -91,10 +91,10 @@ def pods_named(keys: Iterable[str], evidence: Evidence) -> list[Pod]:
 def is_sibling(other: Pod, evidence: Evidence) -> bool:
     """Return whether a pod has the same top controller as the pod to explain."""
     pod, snapshot = evidence.pod, evidence.snapshot
-    own, theirs = top_controller_of(pod, snapshot), top_controller_of(other, snapshot)
-    if own is None or theirs is None or other.namespace != pod.namespace:
+    ours, theirs = top_controller_of(pod, snapshot), top_controller_of(other, snapshot)
+    if ours is None or theirs is None or other.namespace != pod.namespace:
         return False
-    return (own.kind, own.name) == (theirs.kind, theirs.name)
+    return (ours.kind, ours.name) == (theirs.kind, theirs.name)
 
 
 def owners(pods: Sequence[Pod], evidence: Evidence) -> list[str]:

@@ -74,7 +74,7 @@ class TopologyLabelMissing(Diagnosis):
         keys = sorted({key for node in evidence.cluster.nodes.values() for key in node.labels})
         successor = RENAMED_LABELS.get(self.topology_key, "")
         meant = successor if successor in keys else meant_name(self.topology_key, keys)
-        return meant * self._nowhere(evidence)
+        return meant if self._nowhere(evidence) else ""
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"The {self.rule} groups nodes by that label, and rejects every node that lacks it."
@@ -90,7 +90,10 @@ class TopologyLabelMissing(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self._nowhere(evidence) and not self._meant(evidence):
             yield ManualStep(
-                f"Give each node the label {self.topology_key}, or use a topologyKey that they have.",
+                (
+                    f"Give each node the label {self.topology_key}, "
+                    "or use a topologyKey that they have."
+                ),
                 approach=Approach.GIVE_UP if is_one_computer(evidence.cluster) else Approach.JOIN,
             )
 
@@ -99,7 +102,11 @@ _MAX_DOMAINS: Final = 12
 
 
 def _rules(pod: Pod, key: str) -> Iterator[TopologySpreadConstraint]:
-    return (own for own in pod.spec.topology_spread_constraints if own.topology_key == key)
+    return (
+        constraint
+        for constraint in pod.spec.topology_spread_constraints
+        if constraint.topology_key == key
+    )
 
 
 def emptiest_domain(
@@ -118,14 +125,17 @@ def emptiest_domain(
     ]
     if not nodes or not all(others):
         return
-    policies = {own.node_taints_policy or "Ignore" for own in _rules(pod.pod, skew.topology_key)}
+    policies = {
+        constraint.node_taints_policy or "Ignore"
+        for constraint in _rules(pod.pod, skew.topology_key)
+    }
     cordoned = all(any(map(is_cordon, on_node)) for on_node in others)
     tainted = all(any(isinstance(c, UntoleratedTaint) for c in on_node) for on_node in others)
     maximum = skew.minimum + skew.max_skew
     message = (
         f"{join_names([node.name for node in nodes])} cannot take the pod "
-        f"({join_names([cause.subject() for cause in others[0] if not is_cordon_taint(cause)])}) but "
-        f"{agree(len(nodes), 'counts', 'count')} as the domain with the fewest matching pods "
+        f"({join_names([cause.subject() for cause in others[0] if not is_cordon_taint(cause)])}) "
+        f"but {agree(len(nodes), 'counts', 'count')} as the domain with the fewest matching pods "
         f"({skew.minimum}), so no domain may have more than {maximum}"
     )
     if tainted and "Ignore" in policies:
@@ -155,7 +165,12 @@ def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Rem
     broken down by the `pod-template-hash` label.
     """
     selector = next(
-        (own.label_selector for own in _rules(pod.pod, key) if own.label_selector), None
+        (
+            constraint.label_selector
+            for constraint in _rules(pod.pod, key)
+            if constraint.label_selector
+        ),
+        None,
     )
     values = [value for (value,) in cluster.index.by_labels((key,)) if value is not None]
     if selector is None or not 0 < len(values) <= _MAX_DOMAINS:
@@ -164,7 +179,9 @@ def pods_by_domain(pod: PodView, cluster: ClusterView, key: str) -> Iterator[Rem
     for name, pods in cluster.select(pod.namespace, parse(selector)).items():
         if (domain := cluster.nodes[name].labels.get(key)) is not None:
             running = (other.pod for other in pods if not other.terminating)
-            domains[domain].update(own.labels.get(revision_label_of(own), "") for own in running)
+            domains[domain].update(
+                replica.labels.get(revision_label_of(replica), "") for replica in running
+            )
     revisions = {
         domain: {revision: n for revision, n in sorted(pods.items()) if revision}
         for domain, pods in domains.items()
@@ -210,7 +227,10 @@ class TooFewDomains(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         word, most = domain_noun(self.topology_key), format_count(self.max_skew, "pod")
-        yield f"With fewer {word}s than minDomains, each {word} may have at most {most} (maxSkew {self.max_skew})."
+        yield (
+            f"With fewer {word}s than minDomains, "
+            f"each {word} may have at most {most} (maxSkew {self.max_skew})."
+        )
         yield f"Every {word} that could take the pod has reached that number."
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
@@ -233,7 +253,7 @@ class TooFewDomains(Diagnosis):
 
 
 class SpreadBlocked(Diagnosis):
-    """A topology spread constraint allows only the emptiest zones or nodes, but those reject the pod.
+    """A topology spread constraint allows only the emptiest zones or nodes, which reject the pod.
 
     The emptiest are those with the fewest matching pods. By default, they include nodes that are
     tainted, cordoned or full.
@@ -288,7 +308,10 @@ class SpreadBlocked(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         state = _state(groups_of(self.nodes, evidence), len(self.nodes), evidence)
         if self._by_node:
-            return f"its spread rule only allows {agree(len(self.nodes), 'a node', 'nodes')} that {state}"
+            return (
+                f"its spread rule only allows {agree(len(self.nodes), 'a node', 'nodes')} "
+                f"that {state}"
+            )
         nodes = agree(len(self.nodes), f"whose only node {self.nodes[0]}", "whose nodes")
         return f"its spread rule only allows {self._places}, {nodes} {state}"
 
@@ -306,7 +329,9 @@ class SpreadBlocked(Diagnosis):
         yield self._on_counts("worker" if control_plane and self._by_node else f"other {word}")
         if control_plane and self._by_node:
             places = few_names(self.nodes, "or")
-            yield f"So the next pod may only go to {places}, whose control-plane taint keeps it out."
+            yield (
+                f"So the next pod may only go to {places}, whose control-plane taint keeps it out."
+            )
         elif len(groups) == 1 and groups[0].stage is Stage.STATE:
             yield f"So the next pod may only go to {few_names(self.nodes, 'or')}."
         elif evidence.funnel.foreign.issuperset(self.nodes) and groups[1:]:

@@ -95,7 +95,10 @@ class AddedNodeRule(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.annotation:
-            yield f"The namespace's annotation {self.annotation} is added to the nodeSelector of each of its pods."
+            yield (
+                f"The namespace's annotation {self.annotation} is added to "
+                "the nodeSelector of each of its pods."
+            )
         elif self.runtime_class:
             yield "The nodeSelector of a RuntimeClass is added to each pod that uses the class."
         else:
@@ -262,6 +265,10 @@ class OutdatedRevision(Diagnosis):
         owner = evidence.own_workload
         yield f"The current template of {owner} would fit {few_names(self.nodes, 'or')}."
         if self.partition:
-            yield "But the rollout leaves out the pods below the partition, even if they are deleted."
+            yield (
+                "But the rollout leaves out the pods below the partition, even if they are deleted."
+            )
         else:
-            yield "But its rollout is stuck: it recreates this pod only once it is Ready or deleted."
+            yield (
+                "But its rollout is stuck: it recreates this pod only once it is Ready or deleted."
+            )

@@ -1,4 +1,4 @@
-"""The diagnoses for labels or nodes that a pod requires and the cluster lacks, and what was meant."""
+"""The diagnoses for required labels or nodes that the cluster lacks, and what was meant."""
 
 import re
 from collections.abc import Iterable, Iterator, Mapping
@@ -66,7 +66,9 @@ def unmet_everywhere(causes: dict[str, NodeAffinityMismatch]) -> list[FailedRequ
     """Return the label requirements that fail on all of these nodes."""
     first = next(iter(causes.values()))
     failed = {frozenset(each[:3] for each in cause.failed) for cause in causes.values()}
-    return [each for each in first.failed if all(each[:3] in own for own in failed)]
+    return [
+        each for each in first.failed if all(each[:3] in requirements for requirements in failed)
+    ]
 
 
 def who_fails(evidence: Evidence) -> str:
@@ -127,17 +129,17 @@ class Correction(Record):
 def correction_of(
     requirement: FailedRequirement, among: Iterable[NodeView | Pod | PersistentVolume]
 ) -> Correction | None:
-    """Return the label of these objects that an unmet requirement probably meant, if there is one."""
+    """Return the label of these objects that an unmet requirement probably meant, if any."""
     key, values = requirement.key, requirement.values
     if requirement.operator not in ("In", "Exists"):
         return None
     labels = {label for item in among for label in item.labels.items()}
-    if found := sorted(value for own, value in labels if own == key):
+    if found := sorted(value for label, value in labels if label == key):
         if not values or set(values) & set(found):
             return None  # some node has the label, so it is no typo
         meant = filter(None, (meant_name(wanted, found) for wanted in values))
         return next((Correction(key, value) for value in meant), None)
-    keys = sorted({own for own, value in labels if not values or value in values})
+    keys = sorted({label for label, value in labels if not values or value in values})
     if RENAMED_LABELS.get(key) in keys:
         return Correction(RENAMED_LABELS[key], None, renamed=True)
     similar = meant_name(key, keys)
@@ -311,10 +313,18 @@ class NoMatchingNode(Diagnosis):
             yield "Its required node affinity has no valid term, so it matches no node."
             return
         if cause.alternatives > 1:
-            yield f"Its node affinity has {cause.alternatives} terms, and a node must match one in full."
+            yield (
+                f"Its node affinity has {cause.alternatives} terms, "
+                "and a node must match one in full."
+            )
         else:
-            failed = (requirement_words(each) for own in causes.values() for each in own.failed)
-            yield f"It requires {few_names(list(dict.fromkeys(failed)))}, which no node meets together."
+            failed = (
+                requirement_words(each) for mismatch in causes.values() for each in mismatch.failed
+            )
+            yield (
+                f"It requires {few_names(list(dict.fromkeys(failed)))}, "
+                "which no node meets together."
+            )
         first = cause.failed[0]
         yield f"{self.closest} comes closest, but has {first.actual_label()}."
 
@@ -367,9 +377,9 @@ def _unmet(evidence: Evidence) -> list[FailedRequirement]:
 
 
 def _no_node(unmet: Iterable[FailedRequirement], evidence: Evidence) -> str:
-    """Return "no node", or "no node that it may use" if another may meet one of the requirements."""
+    """Return "no node", or "no node that it may use" if another may meet a requirement."""
     count = len(evidence.cluster.nodes)
-    everywhere = all(len(evidence.nodes_failing(own)) == count for own in unmet)
+    everywhere = all(len(evidence.nodes_failing(failure)) == count for failure in unmet)
     return "no node" if everywhere else "no node that it may use"
 
 
@@ -444,7 +454,10 @@ class NamedNodeMissing(Diagnosis):
     """The pod's selector or node affinity names a node that the cluster does not have."""
 
     code = "named-node-missing"
-    helps = "Remove the workload if its node is gone for good. Otherwise bring the node back, or change the rule."
+    helps = (
+        "Remove the workload if its node is gone for good. "
+        "Otherwise bring the node back, or change the rule."
+    )
     fixed_shared_reason = "is tied to a node that does not exist"
     useless = (AddNode, LabelNode)
     shows_funnel = False
@@ -500,12 +513,15 @@ class NamedNodeMissing(Diagnosis):
         removal = self._removal(evidence)
         yield from removal
         yield ManualStep(
-            f"{'Otherwise bring' if removal else 'Bring'} {few_names(self.names, 'or')} back, or name another node in the rule.",
+            (
+                f"{'Otherwise bring' if removal else 'Bring'} {few_names(self.names, 'or')} back, "
+                "or name another node in the rule."
+            ),
             ("If the pod keeps data on that node, another node does not have it.",),
         )
 
     def _removal(self, evidence: Evidence) -> list[ManualStep]:
-        """Return the step that removes a Deployment or an operator's pod that is tied to one node."""
+        """Return the step that removes a Deployment or an operator's pod that is tied to a node."""
         owner, operated = evidence.template_owner, operator_of_pod(evidence.pod, evidence.snapshot)
         is_removable = isinstance(owner, Deployment) or (operated and owner is None)
         if len(self.names) > 1 or not is_removable:

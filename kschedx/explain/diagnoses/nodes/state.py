@@ -25,7 +25,7 @@ def named_or_counted(nodes: Sequence[str]) -> str:
 
 
 def all_left(evidence: Evidence) -> str:
-    """Describe the nodes that the pod may use, as in "all 3 nodes" or "both nodes that it may use"."""
+    """Describe the pod's usable nodes, as in "all 3 nodes" or "both nodes that it may use"."""
     nodes = evidence.funnel.left_nodes
     name = f", {nodes[0]}," if len(nodes) == 1 else ""
     return f"{all_nodes(len(nodes))}{evidence.scope}{name}"
@@ -82,7 +82,7 @@ def unavailable_nodes(evidence: Evidence) -> list[str]:
 
 
 def nodes_in(state: State, evidence: Evidence) -> tuple[str, ...]:
-    """Return the nodes that keep the pod waiting because they are in this state, such as CORDONED."""
+    """Return the nodes that keep the pod waiting by being in this state, such as CORDONED."""
     return tuple(n for n in unavailable_nodes(evidence) if _state_of(n, evidence) is state)
 
 
@@ -137,7 +137,7 @@ class NodeStateDiagnosis(Diagnosis):
         return bool(evidence.funnel.excluded) or len(other_groups(self.nodes, evidence)) > 1
 
     def on_other_nodes(self, evidence: Evidence) -> Iterator[str]:
-        """Yield a sentence on how little is free on the available nodes, if they are all too full."""
+        """Yield a sentence on how little is free on the available nodes, if all are too full."""
         rest = other_groups(self.nodes, evidence)
         if len(rest) == 1 and rest[0].stage is Stage.CAPACITY:
             count = len(rest[0].nodes)

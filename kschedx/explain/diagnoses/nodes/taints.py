@@ -46,7 +46,7 @@ def tainted_nodes(evidence: Evidence) -> dict[Taint, list[NodeView]]:
         for cause in group.example.causes:
             if isinstance(cause, UntoleratedTaint):
                 groups.setdefault(Taint(cause.key, cause.value, cause.effect), []).append(group)
-    return {taint: [nodes[n] for n in traces.nodes_in(own)] for taint, own in groups.items()}
+    return {taint: [nodes[n] for n in traces.nodes_in(alike)] for taint, alike in groups.items()}
 
 
 def left_by_taint(evidence: Evidence) -> list[tuple[Taint, NodeGroup]]:
@@ -109,17 +109,17 @@ def near_miss(evidence: Evidence) -> tuple[Edit | None, str] | None:
         if edit := CorrectTaint.of(taint, evidence.pod.spec, evidence.cluster):
             return edit, f"It tolerates {edit.right}, which is spelt differently."
     pairs = product(left_by_taint(evidence), enumerate(evidence.pod.spec.tolerations))
-    for (taint, _), (index, own) in pairs:
+    for (taint, _), (index, toleration) in pairs:
         correct = partial(CorrectValue, place=f"tolerations/{index}/(key|effect|value)")
-        if own.key != taint.key and meant_name(own.key, [taint.key]):
-            sentence = f"It tolerates {own.key}, not {taint.key}."
-            return correct("toleration's key", own.key, taint.key), sentence
-        if own.key == taint.key:
-            field = "effect" if own.effect not in ("", taint.effect) else "value"
-            ours, theirs = getattr(own, field), getattr(taint, field)
+        if toleration.key != taint.key and meant_name(toleration.key, [taint.key]):
+            sentence = f"It tolerates {toleration.key}, not {taint.key}."
+            return correct("toleration's key", toleration.key, taint.key), sentence
+        if toleration.key == taint.key:
+            field = "effect" if toleration.effect not in ("", taint.effect) else "value"
+            ours, theirs = getattr(toleration, field), getattr(taint, field)
             has = f"has the {field} {ours or _EMPTY}, not {theirs or _EMPTY}"
             change = correct(f"toleration's {field}", ours, theirs) if ours and theirs else None
-            return change, f"Its toleration for {own.key} {has}."
+            return change, f"Its toleration for {toleration.key} {has}."
     return None
 
 
@@ -149,7 +149,10 @@ class FargateOnly(Diagnosis):
         return cls() if only and not evidence.funnel.excluded else None
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        yield "Fargate makes a node for each pod that a Fargate profile matches, and taints it against all others."
+        yield (
+            "Fargate makes a node for each pod that a Fargate profile matches, "
+            "and taints it against all others."
+        )
         if is_one_per_node(evidence.pod):
             yield "It runs no DaemonSet pods."
         elif code := next(unsupported_by_fargate(evidence), ""):
@@ -175,7 +178,10 @@ def fargate_steps(evidence: Evidence) -> Iterator[ManualStep]:
     pod, owner = evidence.pod, rollable_owner(evidence.pod, evidence.snapshot)
     if any(unsupported_by_fargate(evidence)):
         return
-    profile = f"To run it on Fargate, make sure that a Fargate profile matches namespace {pod.namespace} and its labels."
+    profile = (
+        "To run it on Fargate, "
+        f"make sure that a Fargate profile matches namespace {pod.namespace} and its labels."
+    )
     if _opts_out(pod):
         effect = ", which recreates it" if evidence.exists else ""
         remove = f"Then remove the annotation {FARGATE_OPT_OUT[0]} from its template{effect}."
@@ -239,7 +245,7 @@ _DEVICES = "suitable devices"
 
 
 class SelectedNodesTainted(Diagnosis):
-    """The pod needs nodes with a certain label, resource or device, but does not tolerate their taint.
+    """The pod needs nodes with a certain label, resource or device, but lacks their toleration.
 
     Selecting a node is not enough: the pod also needs a toleration for the node's taints.
     """
@@ -364,7 +370,11 @@ class AllTainted(Diagnosis):
         pod = evidence.pod
         for cause in dict.fromkeys(evidence.causes.examples(UntoleratedTaint)):
             taint = Taint(cause.key, cause.value, cause.effect)
-            tolerated = {own.effect for own in pod.spec.tolerations if own.key == taint.key}
+            tolerated = {
+                toleration.effect
+                for toleration in pod.spec.tolerations
+                if toleration.key == taint.key
+            }
             if effects := sorted(tolerated - {"", taint.effect}):
                 nodes = tainted_nodes(evidence)[taint]
                 yield remark(

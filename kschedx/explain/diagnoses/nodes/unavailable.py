@@ -86,10 +86,12 @@ class DrainHeldUp(NodeStateDiagnosis):
                 if not is_one_per_node(view.pod) and not view.terminating
             ]
             if pods and all(map(index.of, pods)):
-                own = index.of(evidence.pod)
-                budget = min((k for pod in pods for k in index.of(pod)), key=lambda k: k not in own)
+                pod_keys = index.of(evidence.pod)
+                budget = min(
+                    (k for pod in pods for k in index.of(pod)), key=lambda k: k not in pod_keys
+                )
                 held = tuple(pod.key for pod in pods if budget in index.of(pod))
-                return cls((node,), budget, held, budget in own)
+                return cls((node,), budget, held, budget in pod_keys)
         return None
 
     def reason(self, evidence: Evidence) -> str:
@@ -99,7 +101,10 @@ class DrainHeldUp(NodeStateDiagnosis):
         budget, pods = evidence.name(self.budget), name_pods(self.pods, evidence)
         yield f"PodDisruptionBudget {budget} allows no eviction, so {self.names} still runs {pods}."
         if self.waits_for_pod:
-            yield "That budget counts this pod as unavailable, so the drain and the pod wait for each other."
+            yield (
+                "That budget counts this pod as unavailable, "
+                "so the drain and the pod wait for each other."
+            )
         yield from self.on_other_nodes(evidence)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
@@ -145,7 +150,7 @@ class UnhealthyNodes(NodeStateDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         keys = {n: taint_keys(n, evidence) for n in nodes_in(State.UNHEALTHY, evidence)}
         for key, trouble in TROUBLES.items() if keys else ():
-            if nodes := tuple(node for node, own in keys.items() if key in own):
+            if nodes := tuple(node for node, node_keys in keys.items() if key in node_keys):
                 found = condition_of(evidence.cluster.nodes[nodes[0]].node, trouble.condition)
                 if found is None:
                     return cls(nodes, key, "", None)
@@ -169,7 +174,10 @@ class UnhealthyNodes(NodeStateDiagnosis):
         if self.condition and self.seconds:
             least = "" if evidence.snapshot.taken_at else "at least "
             since = f"for {least}{format_duration(self.seconds)}"
-            yield f"{first} has had the condition {self.condition} {since}, and so the taint {self.key}."
+            yield (
+                f"{first} has had the condition {self.condition} {since}, "
+                f"and so the taint {self.key}."
+            )
         elif self.condition:
             yield f"{first} has the condition {self.condition}, and so the taint {self.key}."
         else:
@@ -304,7 +312,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
         if not nodes:
             return None
         actor = evidence.actor(Need(NeedKind.NETWORK, "", nodes))
-        ready = any(own.node.readiness == "True" for own in evidence.cluster.nodes.values())
+        ready = any(node.node.readiness == "True" for node in evidence.cluster.nodes.values())
         return cls(nodes, *actor.facts, bool(actor.pod) and ready)
 
     def _actor(self, evidence: Evidence) -> Actor:
@@ -318,7 +326,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
         return evidence.pod.spec.host_network and NOT_READY in taint_keys(self.nodes[0], evidence)
 
     def _may_install(self, evidence: Evidence) -> bool:
-        """Return whether the pod may be what installs the plugin, of which there is no trace yet."""
+        """Return whether the pod may be what installs the plugin, which has left no trace yet."""
         return self._actor(evidence).program is None and self._needs_no_plugin(evidence)
 
     def reason(self, evidence: Evidence) -> str:
@@ -331,7 +339,10 @@ class NoNetworkPlugin(NodeStateDiagnosis):
         elif self.agent_state == ActorState.ABSENT:
             yield "The cluster has no pod of a well-known plugin."
         if self._needs_no_plugin(evidence):
-            yield "This pod uses hostNetwork and needs no plugin, but does not tolerate the not-ready taint."
+            yield (
+                "This pod uses hostNetwork and needs no plugin, "
+                "but does not tolerate the not-ready taint."
+            )
         yield from self.on_other_nodes(evidence)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
@@ -355,7 +366,10 @@ class NoNetworkPlugin(NodeStateDiagnosis):
         if self._needs_no_plugin(evidence):
             installs = self._may_install(evidence)
             when = "installs the plugin" if installs else "must run before the plugin works"
-            action = f"If {evidence.own_workload} {when}, give it a toleration of {NOT_READY} with every effect."
+            action = (
+                f"If {evidence.own_workload} {when}, "
+                f"give it a toleration of {NOT_READY} with every effect."
+            )
             yield tolerate(action, approach=Approach.REPAIR if installs else Approach.JOIN)
         if self._actor(evidence).program is None:
             yield ManualStep(

@@ -37,7 +37,10 @@ from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 _ERROR: Final = lazy_compile(r'Binding rejected|running \w+ plugin "|(Get|Post|Put|Patch) "http')
-"""Matches the start of an error. An event has the same reason for an error as for a lack of nodes."""
+"""Matches the start of an error.
+
+An event has the same reason for an error as for a lack of nodes.
+"""
 _NO_API_SERVER: Final = lazy_compile(
     r'(Get|Post|Put|Patch) "https://[^/"]+/api/v1/[^"]*": '
     r".*(dial tcp|connection re|connection lost|timeout|deadline exceeded|EOF)"
@@ -49,7 +52,7 @@ _ABOUT_OTHER_PODS: Final = ("Insufficient", "Too many pods", "free ports", "anti
 def _misses_pods(evidence: Evidence) -> bool:
     """Return whether the scheduler's reasons are about other pods, of which some were not read."""
     said = quoted_reason(evidence.pod)
-    return evidence.snapshot.lacks_pods and any(own in said for own in _ABOUT_OTHER_PODS)
+    return evidence.snapshot.lacks_pods and any(pod in said for pod in _ABOUT_OTHER_PODS)
 
 
 class SchedulerDisagrees(Diagnosis):
@@ -69,7 +72,7 @@ class SchedulerDisagrees(Diagnosis):
     nodes: tuple[str, ...]
     """The nodes among which the scheduler would choose."""
     recorded_node_count: int
-    """The N in the scheduler's message "0/N nodes are available"; 0 if it recorded an error instead."""
+    """The N in the message "0/N nodes are available"; 0 if it recorded an error instead."""
     nodes_accounted_for: int
     """The sum of the counts in that message: 3 for "2 Insufficient cpu, 1 Too many pods"."""
 
@@ -99,8 +102,8 @@ class SchedulerDisagrees(Diagnosis):
         if rejecting < recorded.node_count:
             message = (
                 f"the recorded message mentions only {rejecting} of "
-                f"{format_count(recorded.node_count, 'node')}: the scheduler's cache or its profile "
-                "may differ from what the snapshot shows"
+                f"{format_count(recorded.node_count, 'node')}: "
+                "the scheduler's cache or its profile may differ from what the snapshot shows"
             )
         yield remark(
             "view-may-differ",
@@ -114,7 +117,10 @@ class SchedulerDisagrees(Diagnosis):
             return "the scheduler could not reach the API server"
         if _failed(evidence.pod):
             return "the scheduler's last attempt ended with an error"
-        return f"the replay chooses {few_names(self.nodes, 'or')}, but the scheduler last found no node"
+        return (
+            f"the replay chooses {few_names(self.nodes, 'or')}, "
+            "but the scheduler last found no node"
+        )
 
     def shared_reason(self, evidence: Evidence) -> str:
         last = "failed with an error" if _failed(evidence.pod) else "refused it"
@@ -127,7 +133,9 @@ class SchedulerDisagrees(Diagnosis):
         if _failed(evidence.pod):
             yield f"The pod fits {fitting_nodes(evidence)}, so a lack of nodes is not the cause."
         elif self.nodes_accounted_for < recorded:
-            yield f"That covers only {self.nodes_accounted_for} of {format_count(recorded, 'node')}."
+            yield (
+                f"That covers only {self.nodes_accounted_for} of {format_count(recorded, 'node')}."
+            )
         elif recorded != now:
             yield f"That was with {format_count(recorded, 'node')}, and the snapshot has {now}."
         elif _misses_pods(evidence):
@@ -153,7 +161,10 @@ class SchedulerDisagrees(Diagnosis):
             yield _check_scheduler(evidence)
             if _lost_api_server(evidence.pod):
                 yield ManualStep(
-                    "Check that the API server is healthy. If it is and the pod stays Pending, restart the scheduler.",
+                    (
+                        "Check that the API server is healthy. "
+                        "If it is and the pod stays Pending, restart the scheduler."
+                    ),
                     ("No pod is scheduled until one leads again.",),
                 )
             return
@@ -198,7 +209,7 @@ def _repeats_node_state(evidence: Evidence) -> bool:
 
 
 def _failed(pod: Pod) -> bool:
-    """Return whether the scheduler's last attempt ended with an error, such as a refused binding."""
+    """Return whether the scheduler's last attempt ended in an error, such as a refused binding."""
     condition = pod.condition("PodScheduled")
     if condition is None:
         return False
@@ -253,14 +264,16 @@ class SchedulerOutdated(Diagnosis):
         changes = [node.metadata.creation_timestamp for node in nodes]
         taint = ""
         if recorded.node_count == len(nodes):
-            present = {own.key for node in nodes for own in node.spec.taints}
+            present = {node_taint.key for node in nodes for node_taint in node.spec.taints}
             gone = (key for key in _CONDITIONS if key in recorded.text and key not in present)
             taint = next(gone, "")
             kind = _CONDITIONS.get(taint)
-            own = [c for node in nodes for c in node.status.conditions if c.type == kind]
-            if not own or any((c.status == "True") != (c.type == "Ready") for c in own):
+            conditions = [c for node in nodes for c in node.status.conditions if c.type == kind]
+            if not conditions or any(
+                (c.status == "True") != (c.type == "Ready") for c in conditions
+            ):
                 return None
-            changes += [each.last_transition_time for each in own]
+            changes += [each.last_transition_time for each in conditions]
         elif recorded.node_count > len(nodes):
             return None  # nothing tells when a node was deleted
         event = latest_event(evidence.snapshot, evidence.pod, "FailedScheduling")
@@ -282,7 +295,10 @@ class SchedulerOutdated(Diagnosis):
             recorded = recorded_message(evidence.pod)
             assert recorded is not None
             seen, count = format_count(recorded.node_count, "node"), len(evidence.cluster.nodes)
-            yield f"The scheduler counts {seen}, although all {count} had existed for at least {long} by then."
+            yield (
+                f"The scheduler counts {seen}, "
+                f"although all {count} had existed for at least {long} by then."
+            )
         yield f"The replay chooses {few_names(self.nodes, 'or')}."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
@@ -321,7 +337,7 @@ class SchedulerSilent(Diagnosis):
 
     def _is_overlooked(self, evidence: Evidence) -> bool:
         name = evidence.pod.spec.scheduler_name or DEFAULT_NAME
-        tried = any(own.component == name for own in events_of(evidence.snapshot, evidence.pod))
+        tried = any(event.component == name for event in events_of(evidence.snapshot, evidence.pod))
         return self.handles_newer_pods and self.age_seconds > GIVE_UP_SECONDS and not tried
 
     def reason(self, evidence: Evidence) -> str:
@@ -341,7 +357,7 @@ class SchedulerSilent(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self._is_overlooked(evidence):
             is_free = not workload_kind(evidence.pod.metadata.controller).runs_to_completion
-            notes = ["It has never run, so nothing is interrupted."] * is_free
+            notes = ["It has never run, so nothing is interrupted."] if is_free else []
             yield from (recreate_step(evidence, *notes), restart_step(evidence, "pods"))
         elif self.handles_newer_pods:
             if not evidence.snapshot.read(Event, evidence.pod.namespace):
@@ -354,7 +370,10 @@ def _check_scheduler(evidence: Evidence) -> ManualStep:
 
 
 def _is_binding_volumes(evidence: Evidence) -> bool:
-    """Return whether the scheduler waits for a volume on the node that it chose. It records nothing then."""
+    """Return whether the scheduler waits for a volume on the node that it chose.
+
+    It records nothing then.
+    """
     claims = (claim for _, claim in claims_of(evidence.pod, evidence.snapshot))
     return any(not c.spec.volume_name and SELECTED_NODE in c.metadata.annotations for c in claims)
 

@@ -78,8 +78,8 @@ class Gated(Diagnosis):
             owners = list(dict.fromkeys(map(_domain, gates)))
             yield remark(
                 "gates-by-owner",
-                "the scheduler does not remove scheduling gates; the controllers that set them have "
-                f"to, here {join_names(owners)}",
+                "the scheduler does not remove scheduling gates; "
+                f"the controllers that set them have to, here {join_names(owners)}",
                 gates=list(gates),
                 owners=owners,
             )
@@ -250,8 +250,8 @@ class GangWaits(Diagnosis):
 
     def _wording(self, evidence: Evidence) -> Wording:
         if evidence.attempt.prefilter is None:
-            own = no_node_wording(f"pod {evidence.pod.name}", evidence)
-            return Wording(_NO_NODE, (as_sentence(own.reason), *own.story), own.waiting)
+            wording = no_node_wording(f"pod {evidence.pod.name}", evidence)
+            return Wording(_NO_NODE, (as_sentence(wording.reason), *wording.story), wording.waiting)
         cause = _deciding_cause(evidence, self.group)
         if isinstance(cause, queues.OtherMemberFailed):
             names = few_names(cause.members)
@@ -286,15 +286,17 @@ def _deciding_cause(evidence: Evidence, key: str) -> Cause:
     batch, verdict = evidence.attempt.batch, evidence.attempt.prefilter
     assert batch is not None
     assert verdict is not None
-    own, group = verdict.causes[0], batch.groups.get(key)
-    for member in group.members if group is not None and isinstance(own, CONSEQUENCES) else ():
+    first_cause, group = verdict.causes[0], batch.groups.get(key)
+    for member in (
+        group.members if group is not None and isinstance(first_cause, CONSEQUENCES) else ()
+    ):
         if member.has_node:
             continue
         if member.traces:
             return queues.OtherMemberFailed((evidence.name(member.pod),))
         if real := [cause for cause in member.causes if not isinstance(cause, CONSEQUENCES)]:
             return real[0]
-    return own
+    return first_cause
 
 
 class GangNotChecked(Diagnosis):

@@ -83,10 +83,14 @@ class NotReplayed(Diagnosis):
         elif self.has_reason(SELECTOR_REASON) and labels:
             yield f"It selects nodes with {labels}."
         if len(self.reasons) == 1 and (taint := re.search(CONTROL_PLANE_REASON, self.reasons[0])):
-            others = {own.key for own in pod.spec.tolerations} & {*CONTROL_PLANE} - {taint[1]}
+            others = {toleration.key for toleration in pod.spec.tolerations} & {*CONTROL_PLANE} - {
+                taint[1]
+            }
             yield from (f"It tolerates {key}, but that is another key." for key in others)
         mounted = (volume.persistent_volume_claim for volume in pod.spec.volumes)
-        if (claims := [own.claim_name for own in mounted if own]) and self.has_reason(CLAIM_REASON):
+        if (claims := [mount.claim_name for mount in mounted if mount]) and self.has_reason(
+            CLAIM_REASON
+        ):
             yield f"It mounts the {noun_and_names('claim', claims)}."
 
     def advice(self, evidence: Evidence) -> list[ManualStep]:
@@ -118,7 +122,7 @@ class NodesNotRead(NotReplayed):
     forbidden: bool
     """Whether the nodes are missing because the user may not list them."""
     port_holders: tuple[str, ...] = ()
-    """The pods in the files that hold a host port of the pod, if the scheduler reports a conflict."""
+    """The pods in the files that hold a host port of the pod, if a conflict is reported."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
@@ -204,15 +208,15 @@ def shown_state(evidence: Evidence) -> ShownState | None:
     """Return the first state that a text shows about a Pending pod."""
     is_asked = evidence.pod.pending and evidence.snapshot.unknown
     finders = (held_states, shown_claims, unready_nodes) if is_asked else ()
-    return next((own for find in finders for own in find(evidence)), None)
+    return next((state for find in finders for state in find(evidence)), None)
 
 
 def _best_warning(evidence: Evidence) -> Reported | None:
     """Return the latest Warning of a pod on a node, in the wording that names a known error."""
     events = events_of(evidence.snapshot, evidence.pod) if evidence.pod.spec.node_name else ()
-    warnings = [own for own in events if own.warning and own.reason != "FailedScheduling"]
-    named = (own for own in warnings if own.meaning)
-    same = (own for own in named if warnings[0].reason in (own.reason, "BackOff"))
+    warnings = [event for event in events if event.warning and event.reason != "FailedScheduling"]
+    named = (event for event in warnings if event.meaning)
+    same = (event for event in named if warnings[0].reason in (event.reason, "BackOff"))
     return next(same, next(iter(warnings), None))
 
 
@@ -226,15 +230,18 @@ def _amounts(recorded: RecordedMessage, evidence: Evidence) -> Iterator[str]:
     pod, requests = evidence.pod, evidence.attempt.pod.spec_requests
     lacks, short = evidence.snapshot.unknown_of(pod), sorted({*recorded.short_resources} - {PODS})
     stated = ((name, requests[name]) for name in short if requests.get(name))
-    if asked := [Unit.of(name, own, ()).amount(own, needed=True) for name, own in stated]:
+    if asked := [
+        Unit.of(name, requested, ()).amount(requested, needed=True) for name, requested in stated
+    ]:
         is_cut = lacks & {unknown.CONTAINERS, unknown.INIT_CONTAINERS, "spec.resources"}
         is_least = is_cut or (lacks and pod.spec.init_containers)
-        yield f"The pod requests {'at least ' * bool(is_least)}{join_names(asked)}."
+        verb = "requests at least" if is_least else "requests"
+        yield f"The pod {verb} {join_names(asked)}."
     if beyond := [name for name in beyond_every_node(recorded, evidence) if "/" not in name]:
         yield f"Its request for {join_names(beyond)} exceeds what these nodes have in all."
     elif len(evidence.cluster.nodes) == 1 and not pod.status.nominated_node_name:
         (node,) = evidence.cluster.nodes.values()
-        for name in (own for own in short if node.requested.get(own)):
+        for name in (resource for resource in short if node.requested.get(resource)):
             free = max(0, node.free(name))
             if free < (requests.get(name) or node.requested[name]):
                 unit = Unit.of(name, requests.get(name) or node.requested[name], (free,))
@@ -249,5 +256,5 @@ def _port_holders(evidence: Evidence) -> dict[str, tuple[int, str]]:
         for key, pod in sorted(evidence.snapshot.all(Pod).items())
         if pod.spec.node_name and not pod.terminal and pinned in ("", pod.spec.node_name)
         for port in evidence.cluster.view(pod).host_ports
-        if any(ports_overlap(port, own) for own in evidence.attempt.pod.host_ports)
+        if any(ports_overlap(port, wanted) for wanted in evidence.attempt.pod.host_ports)
     }

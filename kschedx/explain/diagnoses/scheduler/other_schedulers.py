@@ -72,7 +72,11 @@ class FargateRefuses(Diagnosis):
             return None
         found = list(unsupported_by_fargate(evidence))
         if refusal := _refusal(evidence):
-            said = [BY_MEANING[own.meaning] for own in refusal.phrases if own.meaning in BY_MEANING]
+            said = [
+                BY_MEANING[phrase.meaning]
+                for phrase in refusal.phrases
+                if phrase.meaning in BY_MEANING
+            ]
             if {"ebs", "storage"} & {*found}:
                 said = [code for code in said if code not in ("unbound-claim", "volume")]
             elif "unbound-claim" in said:
@@ -87,7 +91,9 @@ class FargateRefuses(Diagnosis):
         if "profile" in self.restrictions or not evidence.exists:
             yield f"Its schedulerName {SCHEDULER} means that only Fargate can run it."
         else:
-            yield "A Fargate profile matched the pod, so EKS sent it to Fargate and to no other node."
+            yield (
+                "A Fargate profile matched the pod, so EKS sent it to Fargate and to no other node."
+            )
         yield from (as_sentence(RESTRICTIONS[code].cause) for code in self.restrictions[1:3])
         refusal = _refusal(evidence)
         if refusal is not None and refusal.is_verbatim:
@@ -119,7 +125,9 @@ def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
         yield "host-network"
     elif any(port.host_port for each in pod.spec.containers for port in each.ports):
         yield "host-port"
-    for key in (f"{pod.namespace}/{claim_name(pod, own)}" for own in pod.spec.volumes):
+    for key in (
+        f"{pod.namespace}/{claim_name(pod, pod_volume)}" for pod_volume in pod.spec.volumes
+    ):
         claim, volume = snapshot.get(PersistentVolumeClaim, key), volume_of(key, snapshot)
         own_class = snapshot.get(StorageClass, class_of(claim)) if claim is not None else None
         driver = own_class.provisioner if own_class is not None and volume is None else ""
@@ -131,7 +139,7 @@ def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
 
 
 def _refusal(evidence: Evidence) -> Reported | None:
-    """Return the event or condition with which Fargate has refused the pod; None if there is none."""
+    """Return the event or condition with which Fargate has refused the pod; or else None."""
     if event := latest_event(evidence.snapshot, evidence.pod, "FailedScheduling"):
         return event
     condition = evidence.pod.condition("PodScheduled")
@@ -211,7 +219,7 @@ class OtherScheduler(Diagnosis):
         yield from if_tried(evidence, "With kube-scheduler")
 
     def _ahead(self, evidence: Evidence) -> list[str]:
-        """Return the gangs and workloads that wait in the same queue and are older, oldest first."""
+        """Return the gangs and workloads that wait longer in the same queue, oldest first."""
         pod = evidence.pod
         created = pod.metadata.creation_timestamp or ""
         older = sorted(
@@ -223,8 +231,8 @@ class OtherScheduler(Diagnosis):
             and not (other.terminating or other.spec.scheduling_gates)
             and _queue_of(other) == self.queue
         )
-        own = _unit_of(pod, evidence)
-        return list(dict.fromkeys(unit for _, _, unit in older if unit != own))
+        pod_unit = _unit_of(pod, evidence)
+        return list(dict.fromkeys(unit for _, _, unit in older if unit != pod_unit))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         pod = evidence.pod
@@ -246,7 +254,7 @@ class OtherScheduler(Diagnosis):
 
 
 def _was_refused(evidence: Evidence) -> bool:
-    """Return whether the scheduler has recorded a reason, even if redaction has dropped its text."""
+    """Return whether the scheduler has recorded a reason, even if its text is redacted."""
     condition = evidence.pod.condition("PodScheduled")
     if evidence.snapshot.redacted and condition is not None:
         return condition.status == "False" and condition.reason != "SchedulingGated"
@@ -299,7 +307,7 @@ class UnknownScheduler(Diagnosis):
         others = {*(pod.spec.scheduler_name for pod in pods), *cause.served} - {name, ""}
         similar = _meant(name, others) or _meant(name, WELL_KNOWN)
         programs = programs_of(evidence.snapshot) if similar else ()
-        is_installed = any(own.name.startswith(name) for own in programs)
+        is_installed = any(program.name.startswith(name) for program in programs)
         return cls(name, "" if is_installed else similar, in_use=False)
 
     @classmethod
@@ -372,10 +380,10 @@ class UnknownScheduler(Diagnosis):
             yield from tuple(log_steps(evidence)) or (reading_step(action),)
         elif self.similar != DEFAULT_NAME:
             pods = evidence.snapshot.all(Pod).values()
-            is_unused = all(own.spec.scheduler_name != self.similar for own in pods)
+            is_unused = all(pod.spec.scheduler_name != self.similar for pod in pods)
             check = f"No pod in the snapshot uses {self.similar}, so check that it is installed."
             edit = CorrectValue("schedulerName", self.scheduler_name, self.similar)
-            yield edit_step(edit, evidence, *[check] * is_unused)
+            yield edit_step(edit, evidence, check) if is_unused else edit_step(edit, evidence)
 
 
 def _meant(name: str, others: Iterable[str]) -> str:

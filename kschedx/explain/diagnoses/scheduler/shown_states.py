@@ -74,9 +74,9 @@ def _untried(evidence: Evidence) -> Iterator[ShownState]:
 def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
     """Tell of the pod's own node, or of those that a taint or their state rules out."""
     pod, nodes, recorded = evidence.pod, evidence.cluster.nodes, recorded_message(evidence.pod)
-    reasons = [own.text for own in recorded.reasons] if recorded else []
-    is_hidden = any(re.search(r"taint\(s\)|had taints", own) for own in reasons)
-    is_named = any(re.search("not.ready|unreachable", own) for own in reasons)
+    reasons = [reason.text for reason in recorded.reasons] if recorded else []
+    is_hidden = any(re.search(r"taint\(s\)|had taints", reason) for reason in reasons)
+    is_named = any(re.search("not.ready|unreachable", reason) for reason in reasons)
     names = [pod.spec.node_name] if pod.spec.node_name else list(nodes)
     down = [n for n in names if node_readiness(n, evidence.snapshot) in ("False", "Unknown")]
     if not down or not (pod.spec.node_name or is_hidden or is_named or not reasons):
@@ -87,10 +87,10 @@ def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
     action = f"Check the kubelet, the container runtime and the network plugin of {down[0]}."
     is_described = unknown.TAINTS not in evidence.snapshot.unknown_of(first)
     step = reading_step(action, "" if is_described else kubectl("describe", "node", down[0]))
-    ready = next(own for own in first.status.conditions if own.type == "Ready")
+    ready = next(condition for condition in first.status.conditions if condition.type == "Ready")
     report = Reported.of_condition(first, ready)
-    told = (report.statement(first.name, evidence.cluster.calendar),) * bool(ready.message)
+    told = (report.statement(first.name, evidence.cluster.calendar),) if ready.message else ()
     if pod.spec.node_name or (recorded is not None and len(down) >= recorded.node_count):
-        yield ShownState(f"{'its ' * bool(pod.spec.node_name)}{state}", told, (step,), origin)
+        yield ShownState(f"its {state}" if pod.spec.node_name else state, told, (step,), origin)
     else:
         yield ShownState("", (Statement(as_sentence(state), origin), *told), (step,))

@@ -172,7 +172,7 @@ def _first_clause(evidence: Evidence) -> str:
 
 
 class RuleNotReplayed(Diagnosis):
-    """The pod passes all rules that kschedx checks, but a rule that it does not model may reject it.
+    """The pod passes all rules that kschedx checks, but one that it does not model may reject it.
 
     Examples are an extender, a plugin of a third-party scheduler, and a Volcano plugin.
     """

@@ -43,7 +43,7 @@ def usual_steps(evidence: Evidence) -> Iterator[ManualStep]:
 
 
 def _step(reason: str, recorded: RecordedMessage, evidence: Evidence) -> ManualStep | None:
-    found = ((own, re.search(own.pattern, reason)) for own in USUAL)
+    found = ((row, re.search(row.pattern, reason)) for row in USUAL)
     usual, match = next((pair for pair in found if pair[1]), (None, None))
     if usual is None or match is None:
         return None
@@ -52,7 +52,7 @@ def _step(reason: str, recorded: RecordedMessage, evidence: Evidence) -> ManualS
     if "/" not in resource and resource in beyond_every_node(recorded, evidence):
         action = (TOO_LARGE_IF_PINNED if recorded.is_pinned else TOO_LARGE).format(resource)
     command = _command(usual.shows.split(), evidence)
-    return reading_step(action, command, *["To see more:"] * bool(command))
+    return reading_step(action, command, "To see more:") if command else reading_step(action, "")
 
 
 def _command(words: list[str], evidence: Evidence) -> str:
@@ -62,12 +62,13 @@ def _command(words: list[str], evidence: Evidence) -> str:
     if kind is None or (kind.type is Node and has_nodes):
         return ""
     is_guessed = pod.key == f"default/{unknown.UNNAMED}"
-    return kubectl(*words, *("-n", pod.namespace) * (kind.namespaced and not is_guessed))
+    namespace = ("-n", pod.namespace) if kind.namespaced and not is_guessed else ()
+    return kubectl(*words, *namespace)
 
 
 def beyond_every_node(recorded: RecordedMessage, evidence: Evidence) -> list[str]:
     """Return the resources of which the pod requests more than its nodes have in all."""
-    short = [own for own in recorded.short_resources if own != PODS]
+    short = [resource for resource in recorded.short_resources if resource != PODS]
     if len(short) == 1 and recorded.no_eviction_helps:
         return short
     nodes, requests = evidence.cluster.nodes.values(), evidence.attempt.pod.spec_requests
@@ -96,9 +97,11 @@ def recorded_outlook(evidence: Evidence) -> Iterator[str]:
 def needed_resources(pod: Pod, snapshot: Snapshot) -> str:
     """Return the resources that a replay of the pod needs."""
     recorded = recorded_message(pod)
-    text = " ".join(own.text for own in recorded.reasons) if recorded else ""
-    needed = [own for pattern, more in _NEEDED if re.search(pattern, text) for own in more]
-    has_claims = any(claim_name(pod, own) for own in pod.spec.volumes)
+    text = " ".join(reason.text for reason in recorded.reasons) if recorded else ""
+    needed = [
+        resource for pattern, more in _NEEDED if re.search(pattern, text) for resource in more
+    ]
+    has_claims = any(claim_name(pod, volume) for volume in pod.spec.volumes)
     if has_claims or unknown.VOLUMES in snapshot.unknown_of(pod):
         needed += _STORAGE
     return ",".join(dict.fromkeys(("nodes", "pods", *needed)))
@@ -107,7 +110,7 @@ def needed_resources(pod: Pod, snapshot: Snapshot) -> str:
 def save_step(snapshot: Snapshot, resources: str = "nodes,pods") -> ManualStep:
     """Return the step that adds missing objects to the input, and replaces the incomplete ones."""
     listed, partial = resources.split(","), {kind for kind, _ in snapshot.unknown}
-    names = ((*own.short, own.plural) for own in ALL if own.type in partial and not own.custom)
-    resources = ",".join((*listed, *(own[0] for own in names if set(own).isdisjoint(listed))))
+    names = ((*kind.short, kind.plural) for kind in ALL if kind.type in partial and not kind.custom)
+    resources = ",".join((*listed, *(name[0] for name in names if set(name).isdisjoint(listed))))
     action = "For a tested answer, save these objects, and read them with another -f more.json."
     return reading_step(action, f"{kubectl('get', resources, '-o', 'json')} -A > more.json")

@@ -98,7 +98,7 @@ def further_obstacle(evidence: Evidence) -> Iterator[str]:
 
 
 def is_from_template(claim: str, evidence: Evidence) -> bool:
-    """Return whether the claim ("namespace/name") comes from the StatefulSet's volumeClaimTemplates."""
+    """Return whether the claim ("namespace/name") comes from the set's volumeClaimTemplates."""
     pod = evidence.pod
     return workload_kind(pod.metadata.controller).has_ordinals and is_own_claim(claim, pod)
 
@@ -113,7 +113,7 @@ def class_step(action: str, claim: str, storage_class: str, evidence: Evidence) 
     """Return the advice to give an unbound claim another class, with the command that does so."""
     edit = ProvideClaim.of(claim, storage_class, evidence.cluster)
     command = edit.step(evidence.pod, evidence.cluster).command if evidence.exists else ""
-    notes = ("It has no data yet.",) * bool(edit.former)
+    notes = ("It has no data yet.",) if edit.former else ()
     return ManualStep(action, notes, command, approach=Approach.JOIN)
 
 
@@ -122,7 +122,10 @@ def start_empty(claim: str, evidence: Evidence, *notes: str) -> ManualStep:
     name = evidence.name(claim)
     action = f"As a last resort, delete the claim {name} and create it again."
     if is_from_template(claim, evidence):
-        action = f"As a last resort, delete the claim {name} and then the pod, so that both are recreated."
+        action = (
+            f"As a last resort, delete the claim {name} and then the pod, "
+            "so that both are recreated."
+        )
     price = (
         "The new volume is empty, so the data is lost unless a backup or another replica has it."
     )
@@ -234,13 +237,13 @@ def _names_a_node(key: str, snapshot: Snapshot) -> bool:
 
 
 def out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | VolumeInOtherZone]:
-    """Map each node that cannot reach a bound volume of the pod to the reason, such as another zone."""
+    """Map each node that cannot reach a bound volume to the reason, such as another zone."""
     found = decisive(evidence, VolumeOutOfReach, VolumeInOtherZone)
     return {n: c for n, c in found.items() if isinstance(c, VolumeOutOfReach | VolumeInOtherZone)}
 
 
 def unreachable_volume(evidence: Evidence) -> VolumeOutOfReach | VolumeInOtherZone | None:
-    """Return details on a volume of the pod that no node can reach; None if there is no such volume."""
+    """Return details on a volume of the pod that no node can reach; None if there is none."""
     if not evidence.pod.spec.volumes or evidence.attempt.winners:
         return None
     causes, nodes = evidence.causes, evidence.cluster.nodes

@@ -1,4 +1,4 @@
-"""The diagnoses for a claim whose StorageClass is missing, creates no volume, or excludes the nodes."""
+"""The diagnoses for a StorageClass that is missing, creates no volume, or excludes the nodes."""
 
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
@@ -92,9 +92,15 @@ class ClassDiagnosis(ClaimDiagnosis):
             yield "The cluster has no StorageClass at all, so nothing creates volumes."
         elif absent := self._without_driver(snapshot):
             driver = driver_of(absent, snapshot)
-            yield f"StorageClass {absent.name} would not help yet: no node has registered its driver {driver}."
+            yield (
+                f"StorageClass {absent.name} would not help yet: "
+                f"no node has registered its driver {driver}."
+            )
         else:
-            yield f"The cluster has {agree(len(names), 'only the class', 'the classes')} {few_names(names)}."
+            yield (
+                f"The cluster has {agree(len(names), 'only the class', 'the classes')} "
+                f"{few_names(names)}."
+            )
 
     def provide_storage(self, evidence: Evidence) -> Iterator[ManualStep]:
         """Yield advice to install the CSI driver of an existing class, if no class is usable."""
@@ -106,21 +112,27 @@ class ClassDiagnosis(ClaimDiagnosis):
         return next((item for _, item in classes if is_absent(item, snapshot)), None)
 
     def is_replayable(self, snapshot: Snapshot) -> bool:
-        """Return whether kschedx can simulate the fix of giving the claim an existing StorageClass."""
+        """Return whether kschedx can simulate giving the claim an existing StorageClass."""
         classes = (snapshot.all(StorageClass)[name] for name in self.usable_classes)
-        return any(own.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER for own in classes)
+        return any(
+            storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
+            for storage_class in classes
+        )
 
 
 def list_classes(snapshot: Snapshot) -> str:
     """Return a clause such as "StorageClasses in the snapshot: gp2 and gp3"."""
-    return f"StorageClasses in the snapshot: {join_names(sorted(snapshot.all(StorageClass))) or 'none'}"
+    return (
+        "StorageClasses in the snapshot: "
+        f"{join_names(sorted(snapshot.all(StorageClass))) or 'none'}"
+    )
 
 
 _DEFAULT: Final = "storageclass.kubernetes.io/is-default-class"
 
 
 class NoDefaultClass(ClassDiagnosis):
-    """The pod's claim has no StorageClass, not even a default one, so nothing creates its volume."""
+    """The pod's claim has no StorageClass, not even a default, so nothing creates its volume."""
 
     code = "no-default-class"
     helps = (
@@ -249,7 +261,8 @@ class ClassMissing(ClassDiagnosis):
                 message = list_classes(snapshot)
                 if _reports_unbound_claim(evidence.attempt):
                     message += (
-                        '; the scheduler treats a missing class as Immediate, hence "immediate" in its '
+                        "; the scheduler treats a missing class as Immediate, "
+                        'hence "immediate" in its '
                         "message"
                     )
                 yield remark(
@@ -283,7 +296,10 @@ class ClassMissing(ClassDiagnosis):
             return
         yield from self.provide_storage(evidence)
         yield ManualStep(
-            f"Create StorageClass {self.storage_class}, with a provisioner that runs in the cluster.",
+            (
+                f"Create StorageClass {self.storage_class}, "
+                "with a provisioner that runs in the cluster."
+            ),
             approach=Approach.JOIN,
         )
         yield create_volume(self.item(evidence))
@@ -312,7 +328,7 @@ def _reports_unbound_claim(attempt: Attempt) -> bool:
 
 
 class ClassTopology(Diagnosis):
-    """The claim's StorageClass only creates volumes for certain nodes, and none of them can take the pod."""
+    """The claim's StorageClass only creates volumes for nodes that cannot take the pod."""
 
     code = "class-topology"
     helps = (
@@ -335,7 +351,10 @@ class ClassTopology(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         allowed = few_names(self.allowed, "or") or "no node"
-        yield f"Claim {evidence.name(self.claim)} needs a new volume, and the allowedTopologies of its class only allow {allowed}."
+        yield (
+            f"Claim {evidence.name(self.claim)} needs a new volume, "
+            f"and the allowedTopologies of its class only allow {allowed}."
+        )
         excluded = decisive(evidence, TopologyNotAllowed)
         if groups := other_groups(evidence, excluded):
             yield from tell_groups(groups, evidence, 3)
@@ -346,7 +365,10 @@ class ClassTopology(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
-            f"Recreate StorageClass {self.storage_class} with allowedTopologies that include a usable node.",
+            (
+                f"Recreate StorageClass {self.storage_class} with allowedTopologies "
+                "that include a usable node."
+            ),
             ("Existing volumes are not affected.",),
             approach=Approach.GIVE_UP,
         )
@@ -356,7 +378,7 @@ _MAX_VOLUMES: Final = 3
 
 
 class NoMatchingVolume(ClassDiagnosis):
-    """The pod's claim needs an existing volume, because no provisioner creates one, but none matches."""
+    """The pod's claim needs an existing volume, as no provisioner creates one, but none matches."""
 
     code = "no-matching-volume"
     helps = (
@@ -407,7 +429,10 @@ class NoMatchingVolume(ClassDiagnosis):
         for volume, _ in nearest_volumes(claim, evidence.snapshot)[:1]:
             labels = labels_to_add(claim, volume)
             if labels and not free_volume(claim, evidence.snapshot):
-                return f"volume {volume.name} lacks {agree(len(labels), 'a label', 'labels')} that its claim selects"
+                return (
+                    f"volume {volume.name} lacks {agree(len(labels), 'a label', 'labels')} "
+                    "that its claim selects"
+                )
         return f"no PersistentVolume is available for its claim {self.name}"
 
     def shared_reason(self, evidence: Evidence) -> str:
@@ -417,7 +442,10 @@ class NoMatchingVolume(ClassDiagnosis):
     def story(self, evidence: Evidence) -> Iterator[str]:
         claim, snapshot = self.item(evidence), evidence.snapshot
         if claim.spec.volume_name:
-            yield f"The claim's volumeName is {claim.spec.volume_name}, {self._named_volume(evidence)}."
+            yield (
+                f"The claim's volumeName is {claim.spec.volume_name}, "
+                f"{self._named_volume(evidence)}."
+            )
         else:
             kind = f"of class {self.storage_class}, which has no provisioner"
             if not self.storage_class:
@@ -482,7 +510,7 @@ class NoMatchingVolume(ClassDiagnosis):
         ]
 
     def _binds_soon(self, evidence: Evidence) -> bool:
-        """Return whether a volume matches the claim, and Kubernetes binds them without the scheduler."""
+        """Return whether a volume matches the claim and is bound to it without the scheduler."""
         claim = self.item(evidence)
         if claim not in unbound_claims(evidence):
             return False
@@ -503,14 +531,22 @@ class NoMatchingVolume(ClassDiagnosis):
         claim, snapshot = self.item(evidence), evidence.snapshot
         if self.nodes_with_volume:
             groups = other_groups(evidence, decisive(evidence, NoVolumeToBind))
-            yield f"Only {few_names([node for group in groups for node in group.nodes])} can get one."
+            yield (
+                f"Only {few_names([node for group in groups for node in group.nodes])} can get one."
+            )
             yield from tell_groups(groups, evidence, 2)
         elif free := free_volume(claim, snapshot):
             if self._binds_soon(evidence):
                 yield f"PersistentVolume {free} matches it."
             elif sum(not c.spec.volume_name for _, c in claims_of(evidence.pod, snapshot)) > 1:
-                yield f"PersistentVolume {free} matches, but no node can reach a volume for each of the pod's claims."
+                yield (
+                    f"PersistentVolume {free} matches, "
+                    "but no node can reach a volume for each of the pod's claims."
+                )
             else:
-                yield f"PersistentVolume {free} matches, but its node affinity allows none of the pod's nodes."
+                yield (
+                    f"PersistentVolume {free} matches, "
+                    "but its node affinity allows none of the pod's nodes."
+                )
         else:
             yield from list(nearest_sentences(claim, evidence)) or ["There is no such volume."]

@@ -93,8 +93,9 @@ class VolumeInZone(Diagnosis):
             if excluded and not set(allowed) & set(accessible):
                 yield remark(
                     "no-common-node",
-                    f"the pod's own rules allow {join_names(allowed) or 'no node'}, but the volume of claim "
-                    f"{cause.claim} is only accessible from {join_names(accessible) or 'no node'}",
+                    f"the pod's own rules allow {join_names(allowed) or 'no node'}, "
+                    f"but the volume of claim {cause.claim} is only accessible from "
+                    f"{join_names(accessible) or 'no node'}",
                     *objects,
                     volume=volume,
                     claim=cause.claim,
@@ -108,8 +109,8 @@ class VolumeInZone(Diagnosis):
                 subjects = join_names(sorted({other.subject() for other in others}))
                 yield remark(
                     "volume-place-closed",
-                    f"the volume of claim {cause.claim} is accessible from {join_names(accessible)}, which "
-                    f"{reject} the pod: {subjects}",
+                    f"the volume of claim {cause.claim} is accessible from "
+                    f"{join_names(accessible)}, which {reject} the pod: {subjects}",
                     *objects,
                     *(evidence.cluster.nodes[name].node for name in accessible),
                     volume=volume,
@@ -200,7 +201,7 @@ class VolumeOnNode(VolumeInZone):
     useless = (AddNode,)
 
     last_resort: bool = False
-    """Whether only a new claim may help: the node is down, or anti-affinity keeps the pod off it."""
+    """Whether only a new claim may help: the node is down, or anti-affinity keeps the pod off."""
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
@@ -222,7 +223,10 @@ class VolumeOnNode(VolumeInZone):
         if self.node_count > 1:
             return super().reason(evidence)
         [group] = other_groups(evidence, out_of_reach(evidence))
-        return f"its volume is on {group.nodes[0]}, which {obstacle([group], evidence) or 'cannot take it'}"
+        return (
+            f"its volume is on {group.nodes[0]}, "
+            f"which {obstacle([group], evidence) or 'cannot take it'}"
+        )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         groups = other_groups(evidence, out_of_reach(evidence))
@@ -230,7 +234,10 @@ class VolumeOnNode(VolumeInZone):
             yield f"Its anti-affinity avoids pod {evidence.name(cause.pod)}."
         elif self.node_count > 1 or len(groups) > 1 or groups[0].stage is not Stage.STATE:
             yield from self.tell(groups, evidence, 2)  # the headline has a node's state
-        yield f"Claim {evidence.name(self.claim)} is bound to a local volume, which no other node can reach."
+        yield (
+            f"Claim {evidence.name(self.claim)} is bound to a local volume, "
+            "which no other node can reach."
+        )
         if name := self._immediate_class(evidence):
             yield f"StorageClass {name} places volumes without regard to where their pods may run."
 
@@ -262,10 +269,11 @@ class VolumeOnNode(VolumeInZone):
             then = "Then recreate the claim for that volume."
             yield ManualStep(action, (then,), approach=Approach.JOIN)
         late = "Use a StorageClass with WaitForFirstConsumer, or this can happen again."
-        yield start_empty(self.claim, evidence, *[late] * bool(self._immediate_class(evidence)))
+        notes = [late] if self._immediate_class(evidence) else []
+        yield start_empty(self.claim, evidence, *notes)
 
     def _immediate_class(self, evidence: Evidence) -> str:
-        """Return the claim's StorageClass if its Immediate binding put the volume on the wrong node."""
+        """Return the claim's StorageClass if Immediate binding put the volume on the wrong node."""
         claim = evidence.snapshot.all(PersistentVolumeClaim)[self.claim]
         found = evidence.snapshot.get(StorageClass, class_of(claim))
         if not found or is_static(found) or found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER:

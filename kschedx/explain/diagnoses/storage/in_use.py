@@ -54,7 +54,7 @@ class VolumeElsewhere(ClaimDiagnosis):
     users: tuple[str, ...]
     """The first few pods that use the volume there, as "namespace/name"."""
     unchecked_driver: str
-    """The name of the volume's CSI driver, if kschedx cannot tell whether the driver attaches volumes.
+    """The volume's CSI driver, if kschedx cannot tell whether the driver attaches volumes.
 
     The Multi-Attach error is then only probable. Otherwise it is empty.
     """
@@ -70,7 +70,10 @@ class VolumeElsewhere(ClaimDiagnosis):
         if (volume := _on_all_winners(evidence)) is not None:
             yield remark(
                 "volume-in-use-on-another-node",
-                f"the scheduler ignores where volumes are attached, but the pod could not start: {volume.message}",
+                (
+                    "the scheduler ignores where volumes are attached, "
+                    f"but the pod could not start: {volume.message}"
+                ),
                 evidence.snapshot.get(PersistentVolumeClaim, volume.claim),
                 *(evidence.snapshot.get(Pod, key) for key in volume.pods),
                 claim=volume.claim,
@@ -86,17 +89,29 @@ class VolumeElsewhere(ClaimDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.unchecked_driver:
-            yield f"Claim {self.name} is for one node at a time, but the snapshot does not show whether {self.unchecked_driver} allows two nodes."
+            yield (
+                f"Claim {self.name} is for one node at a time, "
+                f"but the snapshot does not show whether {self.unchecked_driver} allows two nodes."
+            )
         else:
-            yield f"Only one node can use the volume of claim {self.name} at a time (Multi-Attach error)."
+            yield (
+                f"Only one node can use the volume of claim {self.name} "
+                "at a time (Multi-Attach error)."
+            )
         users, workload = self._users(evidence), evidence.own_workload
         use = agree(len(self.users), "uses", "use")
         if self._leaving(evidence):
-            yield f"It stays attached until {agree(len(self.users), 'pod', 'pods')} {users} {agree(len(self.users), 'has', 'have')} terminated."
+            yield (
+                f"It stays attached until {agree(len(self.users), 'pod', 'pods')} {users} "
+                f"{agree(len(self.users), 'has', 'have')} terminated."
+            )
             if self._node_is_down(evidence):
                 yield f"{self.node} is down, so it cannot confirm that."
         elif self._relation(evidence) == "rollout":
-            yield f"The old pod {users} {use} it there, and {workload} keeps that pod until a new one is Ready."
+            yield (
+                f"The old pod {users} {use} it there, "
+                f"and {workload} keeps that pod until a new one is Ready."
+            )
         elif self._relation(evidence) == "replica":
             yield f"All replicas of {workload} mount the same claim, and {users} {use} it there."
         else:
@@ -127,12 +142,15 @@ class VolumeElsewhere(ClaimDiagnosis):
         taints = untolerated_taints(lasting_taints(node.node), evidence.pod.spec.tolerations)
         if labels:
             beside = RunBeside(tuple(sorted(labels.items())), evidence.workload_of(user))
-            yield beside, *(AddToleration(own.key, own.value, own.effect) for own in taints)
+            yield beside, *(AddToleration(taint.key, taint.value, taint.effect) for taint in taints)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self._node_is_down(evidence):
             yield ManualStep(
-                f"Make sure that {self.node} is switched off, then give it the taint node.kubernetes.io/out-of-service.",
+                (
+                    f"Make sure that {self.node} is switched off, "
+                    "then give it the taint node.kubernetes.io/out-of-service."
+                ),
                 ("Its volumes are then detached.", "If it still runs, that can corrupt the data."),
             )
         elif self._leaving(evidence):
@@ -217,7 +235,10 @@ class VolumeInUse(Diagnosis):
         else:
             yield "Two pods on one node cannot both mount that disk."
         if (deadlock := evidence.what_if.deadlock) is not None and not self._leaving(evidence):
-            yield f"{deadlock.workload.kind} {deadlock.workload.name} keeps the old pod until the new one is Ready (maxUnavailable {deadlock.max_unavailable})."
+            yield (
+                f"{deadlock.workload.kind} {deadlock.workload.name} keeps the old pod until the "
+                f"new one is Ready (maxUnavailable {deadlock.max_unavailable})."
+            )
             yield "Each waits for the other."
         elif self._has_twin(evidence):
             yield f"All replicas of {evidence.own_workload} mount the same one."
@@ -237,7 +258,10 @@ class VolumeInUse(Diagnosis):
             yield _ONE_REPLICA
         else:
             yield ManualStep(
-                f"Give the pod a volume of its own, or stop {self._users(evidence)} if it is no longer needed.",
+                (
+                    "Give the pod a volume of its own, "
+                    f"or stop {self._users(evidence)} if it is no longer needed."
+                ),
                 approach=Approach.GIVE_UP,
             )
 

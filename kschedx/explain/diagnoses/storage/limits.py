@@ -29,7 +29,7 @@ from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 
 class CapacityNotPublished(ClaimDiagnosis):
-    """The claim's CSI driver has storageCapacity enabled, but publishes no CSIStorageCapacity for it."""
+    """The claim's CSI driver sets storageCapacity, but publishes no CSIStorageCapacity for it."""
 
     code = "storage-capacity-not-published"
     helps = (
@@ -53,11 +53,17 @@ class CapacityNotPublished(ClaimDiagnosis):
         return cls(causes[0].claim, storage_class.name, storage_class.provisioner)
 
     def reason(self, evidence: Evidence) -> str:
-        return f"its storage driver publishes no CSIStorageCapacity for {'its nodes' if self.needs_funnel(evidence) else 'any node'}"
+        return (
+            "its storage driver publishes no CSIStorageCapacity for "
+            f"{'its nodes' if self.needs_funnel(evidence) else 'any node'}"
+        )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         size = size_of(self.item(evidence))
-        yield f"Claim {self.name} needs {size} of class {self.storage_class}, and {self.driver} tells the scheduler to check the free storage first."
+        yield (
+            f"Claim {self.name} needs {size} of class {self.storage_class}, "
+            f"and {self.driver} tells the scheduler to check the free storage first."
+        )
         nodes = few_names(list(decisive(evidence, StorageExhausted)))
         yield f"Without a figure for {nodes}, the scheduler assumes that there is none."
         yield "The disks are not necessarily full."
@@ -70,7 +76,10 @@ class CapacityNotPublished(ClaimDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield reading_step(
-            f"Check that the provisioner of {self.driver} runs with --enable-capacity, and read its log.",
+            (
+                f"Check that the provisioner of {self.driver} runs with --enable-capacity, "
+                "and read its log."
+            ),
             kubectl("describe", "csidriver", self.driver),
         )
         yield ManualStep(
@@ -88,7 +97,10 @@ class DriverNotOnNode(Diagnosis):
     """
 
     code = "driver-not-on-node"
-    helps = "Get the driver's pod running on those nodes. Check the selector and tolerations of its DaemonSet."
+    helps = (
+        "Get the driver's pod running on those nodes. "
+        "Check the selector and tolerations of its DaemonSet."
+    )
     waiting = "It waits until the driver registers on one of them."
 
     drivers: tuple[str, ...]
@@ -104,7 +116,10 @@ class DriverNotOnNode(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         excluded = decisive(evidence, DriverNotInstalled)
-        yield f"The pod's volume needs that driver, which has not registered on {few_names(list(excluded))}."
+        yield (
+            "The pod's volume needs that driver, "
+            f"which has not registered on {few_names(list(excluded))}."
+        )
         yield from tell_groups(other_groups(evidence, excluded), evidence, 3)
 
     def needs(self, evidence: Evidence) -> Iterable[Need]:
@@ -122,7 +137,7 @@ class DriverNotOnNode(Diagnosis):
 
 
 class StorageFull(Diagnosis):
-    """The claim's CSI driver reports too little free storage for every node that the pod may use."""
+    """The claim's CSI driver reports too little free storage for each node that the pod may use."""
 
     code = "storage-full"
     helps = (
@@ -155,8 +170,8 @@ class StorageFull(Diagnosis):
         for cause in dict.fromkeys(evidence.causes.all(StorageExhausted)):
             code = "capacity-as-published"
             message = (
-                f"the driver of StorageClass {cause.storage_class} reports this capacity; a snapshot "
-                "does not show the disks themselves"
+                f"the driver of StorageClass {cause.storage_class} reports this capacity; "
+                "a snapshot does not show the disks themselves"
             )
             if not cause.capacities:
                 code = "capacity-not-published"
@@ -191,7 +206,10 @@ class StorageFull(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         missing = show_bytes(self.wanted_bytes - self.largest_bytes)
         yield ManualStep(
-            f"Give {self.node} at least {missing} more storage of class {self.storage_class}, by adding a disk or removing unused volumes.",
+            (
+                f"Give {self.node} at least {missing} more storage of class {self.storage_class}, "
+                "by adding a disk or removing unused volumes."
+            ),
             approach=Approach.ADD_CAPACITY,
         )
         if self.largest_bytes:
@@ -231,7 +249,7 @@ class VolumeLimit(Diagnosis):
 
     @classmethod
     def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
-        """Yield a remark if a chosen node lacks the pod's CSI driver, and so has no volume limit."""
+        """Yield a remark if a chosen node lacks the pod's CSI driver, and so a volume limit."""
         snapshot, winners = evidence.snapshot, evidence.attempt.winners
         registered = {
             (driver.name, entry.name)
@@ -244,9 +262,9 @@ class VolumeLimit(Diagnosis):
             if nodes and is_registered(driver, snapshot):
                 yield remark(
                     "driver-not-registered",
-                    f"driver {driver} is not registered on {join_names(nodes)} (CSINode), so the scheduler "
-                    "knows no volume limit there; above the real limit the pod would hang in "
-                    "ContainerCreating",
+                    f"driver {driver} is not registered on {join_names(nodes)} (CSINode), "
+                    "so the scheduler knows no volume limit there; "
+                    "above the real limit the pod would hang in ContainerCreating",
                     *(evidence.cluster.nodes[name].node for name in nodes),
                     driver=driver,
                     node_count=len(nodes),
@@ -254,17 +272,30 @@ class VolumeLimit(Diagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         if self.needed > self.limit:
-            return f"it needs {format_count(self.needed, 'volume')} of {self.driver}, more than a node can attach"
+            return (
+                f"it needs {format_count(self.needed, 'volume')} of {self.driver}, "
+                "more than a node can attach"
+            )
         nodes = f"no node{evidence.scope}" if len(evidence.left) == 1 else "no available node"
-        return f"{nodes} can attach {agree(self.needed, 'another volume', f'{self.needed} more volumes')} of {self.driver}"
+        return (
+            f"{nodes} can attach "
+            f"{agree(self.needed, 'another volume', f'{self.needed} more volumes')} "
+            f"of {self.driver}"
+        )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.needed > self.limit:
             yield f"Even without other pods, {self.node} can attach only {self.limit}."
             return
-        yield f"{self.node} has {format_count(self.attached, 'volume')} attached, and its limit is {self.limit}."
+        yield (
+            f"{self.node} has {format_count(self.attached, 'volume')} attached, "
+            f"and its limit is {self.limit}."
+        )
         if self.unused:
-            yield f"{self.unused} of them {agree(self.unused, 'is', 'are')} not used by any pod there."
+            yield (
+                f"{self.unused} of them {agree(self.unused, 'is', 'are')} "
+                "not used by any pod there."
+            )
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:
         if self.needed > self.limit and evidence.scale_up is None:
@@ -274,7 +305,10 @@ class VolumeLimit(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.needed > self.limit:
             yield ManualStep(
-                f"Use at most {format_count(self.limit, 'volume')} in the pod, or add a node of a type that attaches more.",
+                (
+                    f"Use at most {format_count(self.limit, 'volume')} in the pod, "
+                    "or add a node of a type that attaches more."
+                ),
                 approach=Approach.GIVE_UP,
             )
         elif self.unused:

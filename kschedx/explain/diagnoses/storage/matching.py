@@ -65,11 +65,12 @@ def labels_to_add(claim: PersistentVolumeClaim, volume: PersistentVolume) -> tup
     """
     unmet = unmet_labels(claim.spec.selector, volume.labels)
     is_open = all(
-        own.operator == IN and (own.found is None or meant_name(own.found, own.values[:1]))
-        for own in unmet
+        failure.operator == IN
+        and (failure.found is None or meant_name(failure.found, failure.values[:1]))
+        for failure in unmet
     )
     alone = is_open and len(list(differences(claim, volume))) == 1
-    return tuple(f"{own.key}={own.values[0]}" for own in unmet if alone)
+    return tuple(f"{failure.key}={failure.values[0]}" for failure in unmet if alone)
 
 
 def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> PersistentVolume | None:
@@ -88,8 +89,8 @@ def almost_matching(claim: PersistentVolumeClaim, evidence: Evidence) -> Persist
         terms = affinity_of(volume)
         if len(found) != 1 or not any(reaches(terms, node.labels) for node in usable):
             continue
-        rivals = (own for own in waiting if own.spec.volume_name in ("", volume.name))
-        if any(not mismatch(own, volume) for own in rivals):
+        rivals = (other for other in waiting if other.spec.volume_name in ("", volume.name))
+        if any(not mismatch(rival, volume) for rival in rivals):
             continue
         is_of_other_class = volume_class(volume) != class_of(claim)
         if labels_to_add(claim, volume) or volume.status.phase == "Released" or is_of_other_class:
@@ -111,7 +112,7 @@ def label_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> I
     meant = correction_of(first, [volume]) and correction_of(first, volumes)
     if meant and not more and claim.spec.selector and first.key in claim.spec.selector.match_labels:
         value = meant.value or first.values[0]
-        has = [own for own in volumes if own.labels.get(meant.key) == value]
+        has = [candidate for candidate in volumes if candidate.labels.get(meant.key) == value]
         if volume in has and has[1:]:
             edit = CorrectSelector(edit.claim, volume.name, (f"{meant.key}={value}",), first.key)
     yield (edit,)
@@ -122,14 +123,20 @@ def use_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Ite
     volume = almost_matching(claim, evidence)
     if volume is not None and volume.status.phase == "Released":
         yield ManualStep(
-            f"Remove the claimRef of PersistentVolume {volume.name}, so that it can be bound again.",
+            (
+                f"Remove the claimRef of PersistentVolume {volume.name}, "
+                "so that it can be bound again."
+            ),
             ("The pod then sees the data of the former claim.",),
             kubectl("patch", "pv", volume.name, "-p", '{"spec":{"claimRef":null}}'),
             approach=Approach.JOIN,
         )
     elif volume is not None and (name := volume_class(volume)) != class_of(claim):
         value = name or '""'
-        action = f"To use PersistentVolume {volume.name}, recreate the claim with storageClassName {value}."
+        action = (
+            f"To use PersistentVolume {volume.name}, "
+            f"recreate the claim with storageClassName {value}."
+        )
         edit = replace(ProvideClaim.of(key_of(claim), name, evidence.cluster), volume=volume.name)
         command = edit.step(evidence.pod, evidence.cluster).command
         yield ManualStep(action, command=command, approach=Approach.CORRECT, edits=(edit,))
@@ -152,7 +159,7 @@ def create_volume(claim: PersistentVolumeClaim, where: str = "") -> ManualStep:
     needs = [size_of(claim), *claim.spec.access_modes]
     if claim.spec.volume_mode == "Block":
         needs.append("volumeMode Block")
-    if labels := [requirement_words(own) for own in unmet_labels(claim.spec.selector, {})]:
+    if labels := [requirement_words(failure) for failure in unmet_labels(claim.spec.selector, {})]:
         needs.append(f"the {noun_and_names('label', labels)}")
     action = f"Create a PersistentVolume {of_class}{where}, with {join_names(needs)}."
     return ManualStep(action, approach=Approach.JOIN)
@@ -183,8 +190,8 @@ def differences(claim: PersistentVolumeClaim, volume: PersistentVolume) -> Itera
     if holder is None and phase not in ("", "Available"):
         yield f"is {phase}", {"phase": phase}
     if unmet := unmet_labels(claim.spec.selector, volume.labels):
-        wanted = few_names([requirement_words(own) for own in unmet])
-        has = few_names(list(dict.fromkeys(_nearest_label(own, volume) for own in unmet)))
+        wanted = few_names([requirement_words(failure) for failure in unmet])
+        has = few_names(list(dict.fromkeys(_nearest_label(failure, volume) for failure in unmet)))
         text = f"has {has}, but the claim selects {wanted}"
         yield text, {"selector": str(parse(claim.spec.selector))}
     if (name := volume_class(volume)) != class_of(claim):

@@ -99,7 +99,10 @@ class AwaitedClaim(Record):
     def waiting(self, evidence: Evidence) -> Iterator[str]:
         """Yield sentences on what the scheduler does while the claim has no volume."""
         if not self.node:
-            yield f"StorageClass {self.storage_class.name} binds immediately, so the scheduler checks no node without the volume."
+            yield (
+                f"StorageClass {self.storage_class.name} binds immediately, "
+                "so the scheduler checks no node without the volume."
+            )
             yield from further_obstacle(evidence)
         elif self.node in evidence.attempt.feasible:
             waits = "waits for the volume, times out and tries again"
@@ -136,7 +139,7 @@ def _awaited_claim(key: str, evidence: Evidence) -> AwaitedClaim:
 
 
 def free_volume(claim: PersistentVolumeClaim, snapshot: Snapshot) -> str:
-    """Return the name of an existing volume that the claim could bind to, or "" if there is none."""
+    """Return the name of an existing volume that the claim could bind to, or else ""."""
     try:
         finder = MatchFinder(snapshot.all(PersistentVolume).values(), Release().minor)
         found = finder.matches(claim).volume_for_any_node(())
@@ -162,7 +165,10 @@ def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> Manual
     snapshot = evidence.snapshot
     successor = BUILT_IN_SUCCESSORS.get(driver, "")
     if successor and (snapshot.get(CSIDriver, successor) or is_registered(successor, snapshot)):
-        action = f"Create a StorageClass with the provisioner {successor}, and recreate the claim with it."
+        action = (
+            f"Create a StorageClass with the provisioner {successor}, "
+            "and recreate the claim with it."
+        )
         notes = ("This cluster has that driver instead.",)
         return ManualStep(action, notes, confirm=confirm, approach=Approach.CORRECT)
     if is_installed(driver, evidence):
@@ -174,7 +180,7 @@ def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> Manual
 
 
 class ProvisioningFailed(ClaimDiagnosis):
-    """The claim's events, or the scheduler's message, report that creating its volume has failed."""
+    """The claim's events, or the scheduler's message, report that creating its volume failed."""
 
     code = "provisioning-failed"
     helps = (
@@ -234,7 +240,7 @@ class ProvisioningFailed(ClaimDiagnosis):
 
 
 def _failure(claim: PersistentVolumeClaim, evidence: Evidence) -> Reported | None:
-    """Return the event on the claim's last provisioning failure; None if it is no longer relevant."""
+    """Return the event on the claim's last provisioning failure; None if it is outdated."""
     snapshot = evidence.snapshot
     event = latest_event(snapshot, claim, "ProvisioningFailed", "ProvisioningSucceeded")
     if event is None and not class_of(claim):
@@ -279,7 +285,10 @@ class ProvisionerAbsent(ClaimDiagnosis):
                 driver = driver_of(storage_class, snapshot)
                 yield remark(
                     "provisioner-not-registered",
-                    f"no CSINode lists {driver}, which creates the volumes of StorageClass {storage_class.name}",
+                    (
+                        f"no CSINode lists {driver}, "
+                        f"which creates the volumes of StorageClass {storage_class.name}"
+                    ),
                     claim,
                     storage_class,
                     claim=key,
@@ -289,7 +298,10 @@ class ProvisionerAbsent(ClaimDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
         awaited = _awaited_claim(self.claim, evidence)
-        yield f"Claim {self.name} {'waits for' if awaited.requested else 'needs'} the provisioner {self.driver}."
+        yield (
+            f"Claim {self.name} {'waits for' if awaited.requested else 'needs'} "
+            f"the provisioner {self.driver}."
+        )
         yield "No node has registered that driver."
         yield from awaited.waiting(evidence)
 
@@ -310,7 +322,7 @@ _BIND_TIMEOUT_SECONDS: Final = 600
 
 
 class VolumeNotCreated(ClaimDiagnosis):
-    """The provisioner has been asked for the volume of the pod's claim, and has not created it yet."""
+    """The provisioner was asked for the volume of the pod's claim, and has not created it yet."""
 
     code = "volume-not-created"
     helps = (

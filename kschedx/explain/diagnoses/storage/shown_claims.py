@@ -48,7 +48,7 @@ def shown_claims(evidence: Evidence) -> Iterator[ShownState]:
 
 def shown_claim(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[ShownState]:
     """Yield what the input shows about an unbound claim, if that is more than its phase."""
-    snapshot, name, own = evidence.snapshot, class_of(claim), f"its claim {claim.name}"
+    snapshot, name, subject = evidence.snapshot, class_of(claim), f"its claim {claim.name}"
     event = latest_event(snapshot, claim, *_REASONS)
     told: list[Sentence] = (
         [event.statement("The claim", evidence.cluster.calendar)] if event else []
@@ -65,30 +65,34 @@ def shown_claim(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Sh
     if event and (named := re.search(_PROVISIONER, event.text)):
         action = f"Check that the provisioner {named[1]} is installed and runs, and read its log."
         step = reading_step(action, kubectl("get", "pods", "-A"))
-        yield ShownState(f"{own} waits for the provisioner {named[1]}", told, [step], origin)
+        yield ShownState(f"{subject} waits for the provisioner {named[1]}", told, [step], origin)
     elif (event and event.meaning is Meaning.NO_CLASS) or (is_known and not name):
         action = "Mark a StorageClass as the default, or name one in the claim."
         if snapshot.read(StorageClass) and not snapshot.all(StorageClass):
             action = "Install a storage provisioner, and mark its StorageClass as the default."
         step = _step(action, snapshot)
         steps = [*by_hand, step] if snapshot.all(PersistentVolume) else [step, *by_hand]
-        why = f"{own} has no StorageClass, and is bound to no volume"
+        why = f"{subject} has no StorageClass, and is bound to no volume"
         yield ShownState(why, around, steps, origin)
     elif is_known and (is_by_hand or (missing and has_volumes)):
-        told += [f"StorageClass {name} has no provisioner."] * bool(storage_class)
-        yield ShownState(f"no volume is available for {own}", [*told, *nearest], by_hand, origin)
+        if storage_class:
+            told.append(f"StorageClass {name} has no provisioner.")
+        yield ShownState(
+            f"no volume is available for {subject}", [*told, *nearest], by_hand, origin
+        )
     elif missing:
         name = "".join(missing.names[:1])
         step = _step(
             f"Create StorageClass {name}, or recreate the claim with one that exists.", snapshot
         )
-        why = f"{own} needs StorageClass {name}, which was not found"
+        why = f"{subject} needs StorageClass {name}, which was not found"
         yield ShownState(why, around, [step], origin)
     elif is_known and storage_class is None and around:
         action = f"Check that StorageClass {name} exists. If not, create it, or use another."
-        steps = [*by_hand * has_volumes, _step(action, snapshot)]
+        step = _step(action, snapshot)
+        steps = [*by_hand, step] if has_volumes else [step]
         story = (f"The claim names StorageClass {name}.", *around)
-        yield ShownState(f"{own} is not bound", story, steps, origin)
+        yield ShownState(f"{subject} is not bound", story, steps, origin)
 
 
 def _lacks_volume(evidence: Evidence) -> bool:
@@ -103,7 +107,10 @@ def _step(action: str, snapshot: Snapshot) -> ManualStep:
 
 def _classes(snapshot: Snapshot) -> Iterator[Sentence]:
     classes = snapshot.all(StorageClass)
-    names = [f"{name}, the default" if own.is_default else name for name, own in classes.items()]
+    names = [
+        f"{name}, the default" if storage_class.is_default else name
+        for name, storage_class in classes.items()
+    ]
     if len(names) == 1:
         yield f"The only StorageClass in the input is {names[0]}."
     elif names:
@@ -124,8 +131,8 @@ def _mismatches(
 def _free(claim: PersistentVolumeClaim, snapshot: Snapshot) -> list[PersistentVolume]:
     """Return the volumes that match the claim, as far as the input shows both."""
     volumes = snapshot.all(PersistentVolume).values()
-    named = (own for own in volumes if claim.spec.volume_name in ("", own.name))
-    return [own for own in named if not _mismatches(claim, own, snapshot)]
+    named = (volume for volume in volumes if claim.spec.volume_name in ("", volume.name))
+    return [volume for volume in named if not _mismatches(claim, volume, snapshot)]
 
 
 def _place(volume: PersistentVolume, evidence: Evidence) -> str:
@@ -135,7 +142,7 @@ def _place(volume: PersistentVolume, evidence: Evidence) -> str:
         return ""
     affinity = volume.spec.node_affinity
     terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
-    rules = [own for term in terms for own in term.match_expressions]
+    rules = [requirement for term in terms for requirement in term.match_expressions]
     is_plain = len(rules) == 1 and rules[0].operator == "In"
     return f"{rules[0].key}={few_names(rules[0].values, 'or')}" if is_plain else ""
 
@@ -147,10 +154,10 @@ def _nearest(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Sente
         name = free[0].name
         yield f"The only volume that may match, {name}, is usable only on nodes with {place}."
     elif free:
-        names = noun_and_names("volume", [own.name for own in free])
+        names = noun_and_names("volume", [volume.name for volume in free])
         yield f"The {names} may match, but the input does not show what the claim requests."
     elif volumes:
-        found = ((_mismatches(claim, own, snapshot), own.name) for own in volumes)
+        found = ((_mismatches(claim, volume, snapshot), volume.name) for volume in volumes)
         texts, name = min(found, key=lambda pair: (len(pair[0]), pair[1]))
         every = (
             "the only volume"
@@ -158,7 +165,8 @@ def _nearest(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Sente
             else f"any of the {format_count(len(volumes), 'volume')}"
         )
         yield f"The claim does not match {every} in the input."
-        yield from [f"Volume {name} {join_names(texts[:2])}."] * bool(texts)
+        if texts:
+            yield f"Volume {name} {join_names(texts[:2])}."
     elif snapshot.read(PersistentVolume):
         yield "The cluster has no PersistentVolume."
 

@@ -61,7 +61,10 @@ class ClaimTiedToNode(ClaimDiagnosis):
         return f"its claim {self.name} is tied to {self.node}, which {state}"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"its unbound claim is tied to a node that {'rejects it' if self.node_exists else 'is gone'}"
+        return (
+            "its unbound claim is tied to a node that "
+            f"{'rejects it' if self.node_exists else 'is gone'}"
+        )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield "The scheduler chose that node earlier, but the volume has not been created."
@@ -108,8 +111,8 @@ class VolumeNodeGone(ClaimDiagnosis):
             if missing := _missing_nodes(cause, evidence):
                 yield remark(
                     "volume-on-missing-node",
-                    f"the data of claim {cause.claim} is on a disk of {join_names(missing, 'or')}; without "
-                    "that node, only a backup or another replica has it",
+                    f"the data of claim {cause.claim} is on a disk of {join_names(missing, 'or')}; "
+                    "without that node, only a backup or another replica has it",
                     evidence.snapshot.get(PersistentVolume, cause.volume),
                     claim=cause.claim,
                     missing_nodes=list(missing),
@@ -125,12 +128,18 @@ class VolumeNodeGone(ClaimDiagnosis):
     def shared_reason(self, evidence: Evidence) -> str:
         if self._may_be_misnamed(evidence):
             return self.reason(evidence)
-        return f"its volume is on {few_names(self.nodes)}, which {agree(len(self.nodes), 'is', 'are')} gone"
+        return (
+            f"its volume is on {few_names(self.nodes)}, "
+            f"which {agree(len(self.nodes), 'is', 'are')} gone"
+        )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"Claim {self.name} is bound to a local volume, which no other node can reach."
         if self._may_be_misnamed(evidence):
-            yield f"No provisioner has made PersistentVolume {self.volume}, and the claim is as new as the pod."
+            yield (
+                f"No provisioner has made PersistentVolume {self.volume}, "
+                "and the claim is as new as the pod."
+            )
         else:
             yield "A new node would not help either."
 
@@ -147,8 +156,8 @@ class VolumeNodeGone(ClaimDiagnosis):
         names = few_names(self.nodes, "or")
         if self._may_be_misnamed(evidence):
             yield ManualStep(
-                f"If the name in its node affinity is wrong, recreate PersistentVolume {self.volume} "
-                "and its claim with that of a real node.",
+                "If the name in its node affinity is wrong, "
+                f"recreate PersistentVolume {self.volume} and its claim with that of a real node.",
                 ("The volume's path must exist on that node.",),
                 confirm=kubectl("get", "nodes"),
                 approach=Approach.CORRECT,
@@ -192,7 +201,7 @@ def _missing_nodes(
 
 
 class VolumeUnreachable(ClaimDiagnosis):
-    """No node matches the node affinity of the pod's volume, usually because its zone has no node."""
+    """No node matches the node affinity of the pod's volume, usually as its zone has no node."""
 
     code = "volume-unreachable"
     helps = (
@@ -206,7 +215,7 @@ class VolumeUnreachable(ClaimDiagnosis):
     """The node label, such as the zone, that confines the volume; empty if it names no values."""
     values: tuple[str, ...]
     unlabelled: tuple[str, ...]
-    """The first few nodes that are in the right place for the volume, but lack a label that it needs.
+    """The first few nodes in the right place for the volume that lack a label that it needs.
 
     An example is a node in the volume's zone without the CSI driver's own zone label.
     """
@@ -257,11 +266,17 @@ class VolumeUnreachable(ClaimDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.unlabelled and self.label != HOSTNAME:
-            action = f"Check the storage driver's pod on {few_names(self.unlabelled)}. It sets the label when it registers."
+            action = (
+                f"Check the storage driver's pod on {few_names(self.unlabelled)}. "
+                "It sets the label when it registers."
+            )
             yield reading_step(action, kubectl("describe", "csinode", self.unlabelled[0]))
         elif not self._is_empty_zone(evidence):
             yield ManualStep(
-                f"If its node affinity is wrong, create PersistentVolume {self.volume} again for the same disk.",
+                (
+                    "If its node affinity is wrong, "
+                    f"create PersistentVolume {self.volume} again for the same disk."
+                ),
                 ("Set its reclaim policy to Retain first, or the data is lost.",),
                 confirm=kubectl("describe", "pv", self.volume),
                 approach=Approach.GIVE_UP,
@@ -314,7 +329,10 @@ class VolumeLabelConflict(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
-            f"If the disk is {self.affinity}, remove that label from PersistentVolume {self.volume}.",
+            (
+                f"If the disk is {self.affinity}, "
+                f"remove that label from PersistentVolume {self.volume}."
+            ),
             command=kubectl("label", "pv", self.volume, f"{self.label}-"),
             confirm=kubectl("describe", "pv", self.volume),
             approach=Approach.CORRECT,
@@ -322,7 +340,7 @@ class VolumeLabelConflict(Diagnosis):
 
 
 class VolumesApart(Diagnosis):
-    """The pod's volumes are in different zones or on different nodes, so no node can reach them all."""
+    """The pod's volumes are in different zones or on different nodes, so no node reaches all."""
 
     code = "volumes-apart"
     helps = (
@@ -354,16 +372,21 @@ class VolumesApart(Diagnosis):
         first: dict[str, str] = {}
         for claim, place in zip(self.claims, self.places, strict=True):
             first.setdefault(place, f"{evidence.name(claim)} {place}")
-        yield f"Its claims have their volumes in different places: {few_names(list(first.values()))}."
+        yield (
+            f"Its claims have their volumes in different places: {few_names(list(first.values()))}."
+        )
         yield "A pod mounts all of its volumes on one node, and a volume cannot move."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         place = max(self.places, key=self.places.count)
         pairs = zip(self.claims, self.places, strict=True)
-        others = [evidence.name(claim) for claim, own in pairs if own != place]
+        others = [evidence.name(claim) for claim, claim_place in pairs if claim_place != place]
         claims = noun_and_names("claim", others)
         yield ManualStep(
-            f"Copy the data of {claims} to {agree(len(others), 'a new volume', 'new volumes')} {place}.",
+            (
+                f"Copy the data of {claims} to {agree(len(others), 'a new volume', 'new volumes')} "
+                f"{place}."
+            ),
             ("A StorageClass with WaitForFirstConsumer keeps the new volumes of a pod together.",),
             approach=Approach.JOIN,
         )

@@ -106,17 +106,26 @@ class ClaimMissing(ClassDiagnosis):
         if self.quota:
             yield f"It cannot be created: {next(_full_quotas(self.claim, evidence))[1]}."
         elif self._is_ephemeral:
-            yield "The claim belongs to an ephemeral volume, so Kubernetes should create it for the pod."
+            yield (
+                "The claim belongs to an ephemeral volume, "
+                "so Kubernetes should create it for the pod."
+            )
         elif self.creator:
             yield f"{self.creator} should create the claim from its template."
         else:
-            yield f"The scheduler checks no node until namespace {namespace} has a PersistentVolumeClaim of that name."
+            yield (
+                f"The scheduler checks no node until namespace {namespace} has "
+                "a PersistentVolumeClaim of that name."
+            )
             claims = evidence.snapshot.all(PersistentVolumeClaim).values()
             elsewhere = sorted(claim.namespace for claim in claims if claim.name == self.name)
             if similar := self._similar(evidence):
                 yield f"It has one with the similar name {similar}."
             elif elsewhere:
-                yield f"There is one in namespace {few_names(elsewhere)}, but a pod can only use those of its own."
+                yield (
+                    f"There is one in namespace {few_names(elsewhere)}, "
+                    "but a pod can only use those of its own."
+                )
         yield from further_obstacle(evidence)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
@@ -147,7 +156,10 @@ class ClaimMissing(ClassDiagnosis):
                 confirm=kubectl("describe", "resourcequota", self.quota, "-n", pod.namespace),
             )
         elif self._is_ephemeral:
-            action = f"{'Read' if lasted else 'If it lasts, read'} the pod's events. A ResourceQuota may forbid the claim."
+            action = (
+                f"{'Read' if lasted else 'If it lasts, read'} the pod's events. "
+                "A ResourceQuota may forbid the claim."
+            )
             yield events_step(evidence, action)
         elif self.creator:
             step = recreate_step(evidence, "The claim is then created again, with an empty volume.")
@@ -166,10 +178,10 @@ class ClaimMissing(ClassDiagnosis):
 
     def _similar(self, evidence: Evidence) -> str:
         """Return the name of a claim that the pod may have misspelled, or "" if there is none."""
-        own = dict(claims_of(evidence.pod, evidence.snapshot))
+        by_key = dict(claims_of(evidence.pod, evidence.snapshot))
         claims = evidence.snapshot.all(PersistentVolumeClaim).items()
         others = (
-            c for key, c in claims if key not in own and c.namespace == evidence.pod.namespace
+            c for key, c in claims if key not in by_key and c.namespace == evidence.pod.namespace
         )
         return meant_name(self.name, (claim.name for claim in others))
 
@@ -179,7 +191,9 @@ def _full_quotas(claim: str, evidence: Evidence) -> Iterator[tuple[str, str]]:
     pod, snapshot = evidence.pod, evidence.snapshot
     owner = template_owner(pod, snapshot)
     if isinstance(owner, Workload) and is_from_template(claim, evidence):
-        yield from ((own.name, own.clause) for own in claim_refusals(owner, pod.name, snapshot))
+        yield from (
+            (refusal.name, refusal.clause) for refusal in claim_refusals(owner, pod.name, snapshot)
+        )
     for _, quota in sorted(snapshot.all(ResourceQuota).items()):
         for resource in _OF_ALL_CLAIMS if quota.namespace == pod.namespace else ():
             used, hard = quota.status.used.get(resource), quota.spec.hard.get(resource)
@@ -229,11 +243,17 @@ class ClaimTerminating(ClaimDiagnosis):
         count = len(self.users)
         if self._all_finished(evidence):
             has, it = agree(count, "has", "have"), agree(count, "it exists", "they exist")
-            yield f"{agree(count, 'Pod', 'Pods')} {evidence.names(self.users)} {has} finished, but the claim stays while {it}."
+            yield (
+                f"{agree(count, 'Pod', 'Pods')} {evidence.names(self.users)} {has} finished, "
+                f"but the claim stays while {it}."
+            )
             yield "No new pod may mount the claim."
         elif self.users:
             use = agree(count, "uses", "use")
-            yield f"The claim only stays while {evidence.names(self.users)} {use} it, and no new pod may mount it."
+            yield (
+                f"The claim only stays while {evidence.names(self.users)} {use} it, "
+                "and no new pod may mount it."
+            )
         else:
             finalizers = self.item(evidence).metadata.finalizers
             held = f" It has the finalizer {few_names(finalizers)}." if finalizers else ""
@@ -247,7 +267,9 @@ class ClaimTerminating(ClaimDiagnosis):
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         if is_from_template(self.claim, evidence):
-            yield f"Once the claim is gone, {evidence.own_workload} creates one with an empty volume."
+            yield (
+                f"Once the claim is gone, {evidence.own_workload} creates one with an empty volume."
+            )
             yield "Preemption cannot help."
         else:
             yield NOTHING_HELPS
@@ -287,7 +309,7 @@ class ClaimTerminating(ClaimDiagnosis):
 
 
 def _users(claim: str, evidence: Evidence) -> list[Pod]:
-    """Return the pods that block the claim's deletion: scheduled pods that use it, even if finished."""
+    """Return what blocks the claim's deletion: scheduled pods that use it, even finished."""
     return [
         pod
         for pod in evidence.snapshot.all(Pod).values()
@@ -321,11 +343,17 @@ class ForeignClaim(ClaimDiagnosis):
         return cls(cause.claim, f"{owner.kind} {owner.name}" if owner is not None else "")
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        yield "An ephemeral volume needs a claim of its own, which is named after the pod and the volume."
+        yield (
+            "An ephemeral volume needs a claim of its own, "
+            "which is named after the pod and the volume."
+        )
         if self._of_predecessor(evidence):
             yield "The existing claim belongs to an earlier pod of the same name."
         else:
-            yield f"The existing claim {f'belongs to {self.owner}' if self.owner else 'has no owner'}."
+            yield (
+                "The existing claim "
+                f"{f'belongs to {self.owner}' if self.owner else 'has no owner'}."
+            )
         yield from further_obstacle(evidence)
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
@@ -352,12 +380,12 @@ class ForeignClaim(ClaimDiagnosis):
 
 
 class VolumeLost(ClaimDiagnosis):
-    """The pod's claim is bound to a PersistentVolume that no longer exists or belongs to another claim."""
+    """The pod's claim is bound to a PersistentVolume that is gone or belongs to another claim."""
 
     code = "volume-lost"
     helps = (
-        "If the disk still exists, create the PersistentVolume again. Otherwise recreate the claim, "
-        "and restore its data."
+        "If the disk still exists, create the PersistentVolume again. "
+        "Otherwise recreate the claim, and restore its data."
     )
     fixed_reason = "its claim {name} has lost its volume"
     fixed_shared_reason = "its claim has lost its volume"
@@ -420,8 +448,8 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
         for claim, storage_class in unbound:
             yield remark(
                 "node-named-by-hand",
-                f"claim {key_of(claim)} is not bound until the scheduler chooses a node, but the scheduler "
-                "ignores this pod because its spec.nodeName was set by hand",
+                f"claim {key_of(claim)} is not bound until the scheduler chooses a node, "
+                "but the scheduler ignores this pod because its spec.nodeName was set by hand",
                 pod,
                 claim,
                 storage_class,
@@ -437,7 +465,10 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
         return f"cannot start on {evidence.pod.spec.node_name}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        yield f"StorageClass {self.storage_class} binds a claim only when the scheduler chooses a node (WaitForFirstConsumer)."
+        yield (
+            f"StorageClass {self.storage_class} binds a claim only when the scheduler "
+            "chooses a node (WaitForFirstConsumer)."
+        )
         yield "A pod with nodeName bypasses the scheduler."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:

@@ -69,21 +69,33 @@ class HeldByDeadNode(WorkloadDiagnosis):
         if isinstance(subject_of(evidence).item, Node):
             return f"it does not respond, so {names} cannot stop"
         if all(pod.terminating for pod in self._pods(evidence)):
-            return f"{names} cannot stop, because {agree(len(self.pods), 'its', 'their')} node {self.node} does not respond"
+            return (
+                f"{names} cannot stop, because {agree(len(self.pods), 'its', 'their')} "
+                f"node {self.node} does not respond"
+            )
         return (
             f"{names} {agree(len(self.pods), 'is', 'are')} on {self.node}, which does not respond"
         )
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        yield f"The kubelet of {self.node} has stopped reporting, and only it can confirm that a pod has stopped."
+        yield (
+            f"The kubelet of {self.node} has stopped reporting, "
+            "and only it can confirm that a pod has stopped."
+        )
         owners = list(dict.fromkeys(map(evidence.workload_of, self._pods(evidence))))
-        yield f"Until then, {few_names(owners)} {agree(len(owners), 'creates', 'create')} no replacement."
+        yield (
+            f"Until then, {few_names(owners)} {agree(len(owners), 'creates', 'create')} "
+            "no replacement."
+        )
         others = [node for name, node in evidence.cluster.nodes.items() if name != self.node]
         for pod in self._pods(evidence)[:1]:
             for claim, volume in bound_volumes(pod, evidence.snapshot):
                 terms = affinity_of(volume)
                 if terms and not any(reaches(terms, node.labels) for node in others):
-                    yield f"No other node can reach the volume of claim {evidence.name(claim)}, so a replacement also needs a new node in that place."
+                    yield (
+                        f"No other node can reach the volume of claim {evidence.name(claim)}, "
+                        "so a replacement also needs a new node in that place."
+                    )
                     return
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
@@ -93,10 +105,16 @@ class HeldByDeadNode(WorkloadDiagnosis):
         )
         taint = f"{_OUT_OF_SERVICE}=nodeshutdown:NoExecute"
         yield ManualStep(
-            f"If {self.node} stays down, switch its machine off. Then give it the taint {taint}, or delete the Node.",
+            (
+                f"If {self.node} stays down, switch its machine off. "
+                f"Then give it the taint {taint}, or delete the Node."
+            ),
             (
                 "Kubernetes then removes its pods and detaches their volumes.",
-                "Never do that, or force a pod's deletion, while the machine may run: two pods could write the same data.",
+                (
+                    "Never do that, or force a pod's deletion, while the machine may run: "
+                    "two pods could write the same data."
+                ),
             ),
             approach=Approach.RECREATE,
         )

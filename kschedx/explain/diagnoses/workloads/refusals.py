@@ -31,7 +31,9 @@ from kschedx.snapshot.admission.pod_security import ENFORCE, violations_in
 
 
 def _recorded(evidence: Evidence) -> Reported | None:
-    return next(filter(None, (own.report for own in subject_of(evidence).state.not_created)), None)
+    return next(
+        filter(None, (refused.report for refused in subject_of(evidence).state.not_created)), None
+    )
 
 
 def _demands(evidence: Evidence) -> bool:
@@ -40,7 +42,7 @@ def _demands(evidence: Evidence) -> bool:
 
 
 class Refused(WorkloadDiagnosis):
-    """Base class of the refusals. kschedx works some out itself, and reads others from the record."""
+    """Base class of the refusals. kschedx replays some, and reads others from the record."""
 
     is_fault = True
     remedy: ClassVar[str]
@@ -51,10 +53,10 @@ class Refused(WorkloadDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        own, recorded = cause_of(evidence, cls.code), _recorded(evidence)
-        if own is None and recorded is not None:
-            own = refusal_in(recorded)
-        return cls(own.name) if own is not None and own.code == cls.code else None
+        replayed, recorded = cause_of(evidence, cls.code), _recorded(evidence)
+        if replayed is None and recorded is not None:
+            replayed = refusal_in(recorded)
+        return cls(replayed.name) if replayed is not None and replayed.code == cls.code else None
 
     @property
     def kind(self) -> RefusalKind:
@@ -71,19 +73,23 @@ class Refused(WorkloadDiagnosis):
         )
 
     def reason(self, evidence: Evidence) -> str:
-        own = cause_of(evidence, self.code)
-        if own is None or own.report is not None:
+        replayed = cause_of(evidence, self.code)
+        if replayed is None or replayed.report is not None:
             return self._fill(self.kind.cause, evidence)
-        return own.clause or own.message
+        return replayed.clause or replayed.message
 
     def origin(self, evidence: Evidence) -> Origin | None:
-        recorded, own = _recorded(evidence), cause_of(evidence, self.code)
-        return recorded.source if recorded and (own is None or own.report is not None) else None
+        recorded, replayed = _recorded(evidence), cause_of(evidence, self.code)
+        return (
+            recorded.source
+            if recorded and (replayed is None or replayed.report is not None)
+            else None
+        )
 
     def details(self, evidence: Evidence) -> Iterator[Sentence]:
         """Yield the sentences on the refusal itself."""
-        recorded, own = _recorded(evidence), cause_of(evidence, self.code)
-        if recorded is not None and (own is None or own.report is not None):
+        recorded, replayed = _recorded(evidence), cause_of(evidence, self.code)
+        if recorded is not None and (replayed is None or replayed.report is not None):
             yield recorded.statement("Its controller", evidence.cluster.calendar)
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
@@ -196,7 +202,7 @@ class LimitRangeViolated(Refused):
 
 
 class WebhookFails(Refused):
-    """The API server cannot call an admission webhook, usually because the webhook's pods are down."""
+    """The API server cannot call an admission webhook, usually because its pods are down."""
 
     code = "webhook-fails"
     helps = "Repair the pods behind the webhook's Service."
@@ -210,9 +216,12 @@ class WebhookFails(Refused):
                 return
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        namespace, _, name = next((own.name for own in self.needs(evidence)), "").partition("/")
+        namespace, _, name = next((need.name for need in self.needs(evidence)), "").partition("/")
         yield ManualStep(
-            f"Repair that webhook. Until then, let it skip namespace {evidence.pod.namespace}, or set its failurePolicy to Ignore.",
+            (
+                f"Repair that webhook. Until then, let it skip namespace {evidence.pod.namespace}, "
+                "or set its failurePolicy to Ignore."
+            ),
             ("Pods that are created meanwhile bypass it.",),
             confirm=kubectl("describe", "service", name, "-n", namespace) if namespace else "",
         )
@@ -250,9 +259,9 @@ class PodSecurityViolated(Refused):
             yield f'It objects to "{violations}".'
 
     def _violations(self, evidence: Evidence) -> str:
-        recorded, own = _recorded(evidence), cause_of(evidence, self.code)
+        recorded, replayed = _recorded(evidence), cause_of(evidence, self.code)
         stated = violations_in(recorded.text) if recorded else ""
-        return stated or (own.reasons if isinstance(own, SecurityRefusal) else "")
+        return stated or (replayed.reasons if isinstance(replayed, SecurityRefusal) else "")
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         namespace, selector = evidence.pod.namespace, "--field-selector=reason=FailedCreate"
@@ -260,13 +269,16 @@ class PodSecurityViolated(Refused):
         confirm = kubectl("get", "events", "-n", namespace, selector) if _recorded(evidence) else ""
         yield ManualStep(action, confirm=confirm)
         yield ManualStep(
-            f"If the pods need their privileges, allow that level in the label {ENFORCE} of namespace {namespace}.",
+            (
+                "If the pods need their privileges, "
+                f"allow that level in the label {ENFORCE} of namespace {namespace}."
+            ),
             approach=Approach.GIVE_UP,
         )
 
 
 class NoSecurityPolicy(Refused):
-    """Each pod needs a PodSecurityPolicy that allows it, and these have none. Kubernetes 1.25 removed that."""
+    """No PodSecurityPolicy allows the pods. Kubernetes 1.25 removed this requirement."""
 
     code = "no-security-policy"
     helps = (
@@ -276,10 +288,13 @@ class NoSecurityPolicy(Refused):
 
 
 class NoSecurityConstraint(NoSecurityPolicy):
-    """No SecurityContextConstraints of OpenShift that the pods' ServiceAccount may use allow them."""
+    """OpenShift's SecurityContextConstraints for the pods' ServiceAccount do not allow them."""
 
     code = "no-security-constraint"
-    remedy = "Remove the fields that the message names, such as runAsUser, or let the pods' ServiceAccount use constraints that allow them."
+    remedy = (
+        "Remove the fields that the message names, such as runAsUser, "
+        "or let the pods' ServiceAccount use constraints that allow them."
+    )
 
 
 class QuotaExceeded(Refused):
@@ -295,9 +310,11 @@ class QuotaExceeded(Refused):
         return super().reason(evidence)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        (step,), own = super().manual_steps(evidence), cause_of(evidence, self.code)
+        (step,), replayed = super().manual_steps(evidence), cause_of(evidence, self.code)
         action = "Set these requests or limits in every container, or add a LimitRange."
-        is_omission = not own.need if isinstance(own, QuotaRefusal) else _demands(evidence)
+        is_omission = (
+            not replayed.need if isinstance(replayed, QuotaRefusal) else _demands(evidence)
+        )
         yield ManualStep(action, confirm=step.confirm) if is_omission else step
 
 
@@ -321,7 +338,10 @@ class RefusalNotRead(WorkloadDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
         if recorded := _recorded(evidence):
-            yield f"The input has the reason {recorded.reason}, but not the message that names the cause."
+            yield (
+                f"The input has the reason {recorded.reason}, "
+                "but not the message that names the cause."
+            )
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield save_step(evidence.snapshot, "deploy,rs,events")
@@ -363,5 +383,5 @@ class RefusalEnded(WorkloadDiagnosis):
         return None if cause_of(evidence, cls.code) is None else cls()
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
-        if own := cause_of(evidence, self.code):
-            yield as_sentence(own.message)
+        if replayed := cause_of(evidence, self.code):
+            yield as_sentence(replayed.message)

@@ -50,7 +50,10 @@ def subject_of(evidence: Evidence) -> Subject:
 
 def cause_of(evidence: Evidence, code: str) -> NotCreated | None:
     """Return the subject's reason for not creating pods that has this code."""
-    return next((own for own in subject_of(evidence).state.not_created if own.code == code), None)
+    return next(
+        (refused for refused in subject_of(evidence).state.not_created if refused.code == code),
+        None,
+    )
 
 
 def _has_own_pods(item: Object) -> bool:
@@ -61,7 +64,8 @@ def unseen_pods(evidence: Evidence) -> int:
     """Return how many pods the workload's status counts that an input without all pods lacks."""
     status = getattr(subject_of(evidence).item, "status", None)
     counted: int = getattr(status, "replicas", 0) or getattr(status, "current_number_scheduled", 0)
-    return max(0, counted - subject_of(evidence).state.existing) * evidence.snapshot.lacks_pods
+    missing = max(0, counted - subject_of(evidence).state.existing)
+    return missing if evidence.snapshot.lacks_pods else 0
 
 
 def _read_more(evidence: Evidence) -> ManualStep:
@@ -78,14 +82,17 @@ def _is_old(pod: Pod, evidence: Evidence) -> bool:
 
 
 class WorkloadDiagnosis(Diagnosis):
-    """Base class of the diagnoses of a workload or another object. Their evidence has a `subject`."""
+    """Base class of the diagnoses of a workload or another object.
+
+    Their evidence has a `subject`.
+    """
 
     def is_finding(self, evidence: Evidence) -> bool:
         """Return whether something is wrong that is not on purpose, and does not pass by itself."""
         return self.is_fault
 
     def holds_rollout(self, evidence: Evidence) -> bool:
-        """Return whether a faulty workload has its replicas, and lacks only what its rollout adds."""
+        """Return whether a faulty workload has its replicas, and lacks only its rollout's surge."""
         item = subject_of(evidence).item
         existing = subject_of(evidence).state.existing + unseen_pods(evidence)
         is_whole = isinstance(item, Rollable) and 0 < item.desired_pods <= existing
@@ -128,9 +135,9 @@ class Suspended(WorkloadDiagnosis):
         return cls("paused") if is_paused else None
 
     def reason(self, evidence: Evidence) -> str:
-        own, kind = cause_of(evidence, "paused"), subject_of(evidence).state.kind
+        paused, kind = cause_of(evidence, "paused"), subject_of(evidence).state.kind
         state = "paused" if self.field == "paused" else "suspended"
-        return own.message if own else f"the {kind} is {state}"
+        return paused.message if paused else f"the {kind} is {state}"
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:
         what = "rolls out no change" if self.field == "paused" else "starts nothing"
@@ -271,7 +278,7 @@ class JobsPileUp(WorkloadDiagnosis):
 
 
 class PodsNotReady(WorkloadDiagnosis):
-    """Pods of the workload run, but crash or are not Ready. A rollout does not proceed without them."""
+    """Pods of the workload run, but crash or are not Ready. A rollout waits for them."""
 
     code = "pods-not-ready"
     helps = "Read their logs. If a rollout has brought the fault, undo it."
@@ -340,12 +347,12 @@ class WaitsInOrder(PodsNotReady):
         return (super().recognize(evidence) or cls((), in_rollout=False)) if is_held else None
 
     def reason(self, evidence: Evidence) -> str:
-        own = cause_of(evidence, self.code)
-        return own.message if own else ""
+        cause = cause_of(evidence, self.code)
+        return cause.message if cause else ""
 
 
 class PodNameTaken(WorkloadDiagnosis):
-    """A StatefulSet cannot create a pod, because one of an earlier StatefulSet still has that name."""
+    """A StatefulSet cannot create a pod, because a pod of an earlier one still has that name."""
 
     code = "pod-name-taken"
     helps = "Let that pod finish terminating, or delete it."
@@ -500,7 +507,8 @@ class NoPendingPod(WorkloadDiagnosis):
         return cls()
 
     def state(self, evidence: Evidence) -> str:
-        return f"has no Pending pod{' in the input' * evidence.snapshot.lacks_pods}"
+        where = " in the input" if evidence.snapshot.lacks_pods else ""
+        return f"has no Pending pod{where}"
 
     def reason(self, evidence: Evidence) -> str:
         item, pods = subject_of(evidence).item, subject_of(evidence).pods

@@ -1,4 +1,4 @@
-"""The table of the diagnoses of a workload or any other object, in the order in which they are tried."""
+"""The diagnoses of a workload or any other object, in the order in which they are tried."""
 
 from typing import Final
 

@@ -63,10 +63,10 @@ class Constraint:
         return True
 
     def _conflicts(self, value: Attribute) -> bool:
-        own, others = elements(value), map(elements, self.chosen_values())
+        values, others = elements(value), map(elements, self.chosen_values())
         if self.distinct:
-            return not own or not all(map(own.isdisjoint, others))
-        return not own.intersection(*others)
+            return not values or not all(map(values.isdisjoint, others))
+        return not values.intersection(*others)
 
     def remove(self, request: Request) -> None:
         """Remove the device that was last added for the request."""

@@ -110,9 +110,9 @@ def _requests(pod: Pod, resource: str, device_class: str) -> Iterator[DeviceRequ
     largest: DeviceRequest | None = None
     for place, container in enumerate(spec.init_containers):
         if not container.restartable:
-            own = _request(place, container, resource, device_class, running[place:])
-            if own is not None and (largest is None or _count(own) > _count(largest)):
-                largest = own
+            created = _request(place, container, resource, device_class, running[place:])
+            if created is not None and (largest is None or _count(created) > _count(largest)):
+                largest = created
     yield from (request for request in (largest, *running) if request is not None)
 
 

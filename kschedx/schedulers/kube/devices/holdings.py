@@ -1,4 +1,4 @@
-"""The devices that claims hold, in the cluster and in one search, and the checks for taking one more.
+"""The devices that claims hold, in the cluster and in one search, and the checks to take one more.
 
 Upstream: plugins/dynamicresources/allocateddevices.go, dra_manager.go (v1.37.2),
 GatherAllocatedState; dynamic-resource-allocation structured/internal/incubating/
@@ -158,9 +158,11 @@ class Holdings:
         if request.is_free(self.features):
             return device.capacities[name]
         names = device.spellings(name) if self.features.capacity_by_domain else (name,)
-        consumed = sum(self.allocated.consumed.get(device.id, {}).get(own, 0) for own in names)
-        own = sum(taken[name].nano for taken in self._shares.get(device.id, ()))
-        return device.capacities[name] - consumed - own
+        consumed = sum(
+            self.allocated.consumed.get(device.id, {}).get(spelling, 0) for spelling in names
+        )
+        shared = sum(taken[name].nano for taken in self._shares.get(device.id, ()))
+        return device.capacities[name] - consumed - shared
 
     def counters_left(self, pool: PoolId) -> dict[Counter, int]:
         """Return how much is left of each shared counter of a device pool.

@@ -46,8 +46,8 @@ def check_node_resources(
     taken = _DeviceUsage(pod, devices, node)
     for placed in devices.placed:
         users = placed.claim.status.reserved_for
-        own = any(user.uid == pod.metadata.uid for user in users)
-        if placed.key in taken.mapped and users and not own:
+        is_for_pod = any(user.uid == pod.metadata.uid for user in users)
+        if placed.key in taken.mapped and users and not is_for_pod:
             yield MappedClaimInUse(placed.key)
             return
     if not taken.once and not any(taken.by_container.values()):
@@ -108,8 +108,8 @@ class _DeviceUsage:
             if overhead is not None:
                 self.once[name] += nano(overhead.per_pod or 0) // _MICRO
                 for container in self.users(claim, result):
-                    own = self.by_container.setdefault(container.name, Counter())
-                    own[name] += nano(overhead.per_container or 0) // _MICRO
+                    counts = self.by_container.setdefault(container.name, Counter())
+                    counts[name] += nano(overhead.per_container or 0) // _MICRO
 
     def users(
         self, claim: ResourceClaim, result: DeviceRequestAllocationResult
@@ -145,13 +145,15 @@ class _DeviceUsage:
         more = self.by_container.get(container.name)
         if not more:
             return container
-        own = container.resources
-        charged = replace(own, requests=_sum(own.requests, more), limits=_sum(own.limits, more))
+        stated = container.resources
+        charged = replace(
+            stated, requests=_sum(stated.requests, more), limits=_sum(stated.limits, more)
+        )
         return replace(container, resources=charged)
 
 
-def _sum(own: ResourceList, more: Amounts) -> ResourceList:
-    return {name: f"{value}m" for name, value in (Counter(thousandths(own)) + more).items()}
+def _sum(amounts: ResourceList, more: Amounts) -> ResourceList:
+    return {name: f"{value}m" for name, value in (Counter(thousandths(amounts)) + more).items()}
 
 
 def _too_small(

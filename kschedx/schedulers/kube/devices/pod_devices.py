@@ -1,4 +1,4 @@
-"""The state of the DynamicResources plugin: a pod's claims, allocated or not, and the cluster's devices.
+"""The state of the DynamicResources plugin: all of a pod's claims, and the cluster's devices.
 
 Upstream: plugins/dynamicresources/dynamicresources.go (v1.36.3, v1.37.2), stateData, Filter,
 PostFilter, isClaimReadyForBinding, isClaimTimeout.
@@ -116,8 +116,10 @@ def _not_ready(
         return None
     key = f"{claim.namespace}/{claim.name}"
     name = f"{device.driver}/{device.pool}/{device.device}"
-    own = device.driver, device.pool, device.device
-    status = next((s for s in claim.status.devices if (s.driver, s.pool, s.device) == own), None)
+    device_id = device.driver, device.pool, device.device
+    status = next(
+        (s for s in claim.status.devices if (s.driver, s.pool, s.device) == device_id), None
+    )
     is_true = {each.type for each in status.conditions if each.status == "True"} if status else ()
     failed = next((each for each in device.binding_failure_conditions if each in is_true), None)
     if failed is not None:

@@ -118,10 +118,10 @@ class PublishedDevice:
         attributes = self.selectable.attributes
         if name in attributes:
             return attributes[name]
-        domain, slash, own = name.partition("/")
+        domain, slash, local_name = name.partition("/")
         if not slash or domain != self.id[0]:
             raise KeyError(name)
-        return attributes[own]
+        return attributes[local_name]
 
     def reaches(self, node: NodeView) -> bool:
         """Return whether the node can access the device, according to the device's own fields.
@@ -250,7 +250,9 @@ class Inventory:
                 found[key] = [known]
             elif known.generation == others[0].generation:
                 others.append(known)
-        pools = [pool for id_, own in found.items() if (pool := self._pool(id_, own)) is not None]
+        pools = [
+            pool for id_, slices in found.items() if (pool := self._pool(id_, slices)) is not None
+        ]
         if self.features.binding_conditions:
             return sorted(pools, key=lambda pool: (_binds_late(pool), pool.id))
         return sorted(pools, key=lambda pool: pool.id)
@@ -336,7 +338,7 @@ def _devices(slices: Iterable[_Slice]) -> tuple[PublishedDevice, ...]:
 def _taints(
     item: ResourceSlice, device: Device, rules: Sequence[DeviceTaintRule]
 ) -> tuple[tuple[DeviceTaint, str], ...]:
-    own = [(taint, "") for taint in device.taints]
+    taints = [(taint, "") for taint in device.taints]
     for rule in rules:
         wanted = rule.spec.device_selector
         if (
@@ -345,8 +347,8 @@ def _taints(
             and wanted.pool in (None, item.spec.pool.name)
             and wanted.device in (None, device.name)
         ):
-            own.append((rule.spec.taint, rule.name))
-    return tuple(own)
+            taints.append((rule.spec.taint, rule.name))
+    return tuple(taints)
 
 
 def _has_groups(known: _Slice) -> bool:

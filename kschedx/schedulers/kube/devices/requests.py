@@ -133,7 +133,10 @@ class WantedRequest(Record, eq=False, dict=True):
         if not features.capacity_by_domain:
             return self.capacity
         amounts = {
-            next((own for own in device.spellings(name) if own in device.capacities), name): amount
+            next(
+                (spelling for spelling in device.spellings(name) if spelling in device.capacities),
+                name,
+            ): amount
             for name, amount in self.capacity.items()
         }
         if len(amounts) < len(self.capacity):

@@ -232,7 +232,7 @@ class _AffinityState(Record):
         return term.matches(self.pod.namespace, self.pod.labels, self.namespace_labels or {})
 
     def _perhaps_repelling(self, pods: Iterable[PodView], node: NodeView) -> Iterator[Pair]:
-        """Yield the topology domains from which the anti-affinity of `pods` may exclude the new pod.
+        """Yield the domains from which the anti-affinity of `pods` may exclude the new pod.
 
         This covers the terms that match the new pod's labels and have a `namespaceSelector`.
         Whether they apply depends on the labels of the new pod's namespace, which are unknown.
@@ -397,15 +397,15 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         Returns None for required affinity, whose first pod may start anywhere, and for terms that
         select other pods by the labels of their namespaces.
         """
-        own = pod.affinity
+        terms = pod.affinity
         theirs = [term for term, _ in cluster.terms_that_may_repel(pod)]
         # Without terms of its own, the pod skips this filter unless some node repels it.
-        if own.error or own.required or (theirs and not own.required_anti):
+        if terms.error or terms.required or (theirs and not terms.required_anti):
             return None
-        selectors = (term.namespace_selector for term in own.required_anti)
+        selectors = (term.namespace_selector for term in terms.required_anti)
         if not all(selector is NOTHING or selector.empty for selector in selectors):
             return None
-        return frozenset(term.topology_key for term in (*own.required_anti, *theirs))
+        return frozenset(term.topology_key for term in (*terms.required_anti, *theirs))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if pod.affinity.error:
@@ -420,8 +420,8 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         self, state: _AffinityState, cluster: ClusterView
     ) -> Iterable[Sequence[NodeView]]:
         """Return the nodes that may be rejected, grouped by their topology domains."""
-        own = (term.topology_key for term in (*state.near, *state.apart))
-        keys = tuple(sorted({*own, *state.repelling.keys, *dict(state.perhaps_repelling)}))
+        pod_keys = (term.topology_key for term in (*state.near, *state.apart))
+        keys = tuple(sorted({*pod_keys, *state.repelling.keys, *dict(state.perhaps_repelling)}))
         groups = cluster.index.by_labels(keys)
         if state.may_exclude_any or len(keys) > 1:
             return groups.values()

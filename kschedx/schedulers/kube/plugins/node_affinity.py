@@ -135,11 +135,11 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         """
         rules = pod.pod.spec.node_affinity
         try:
-            own = _parse_preferred(rules.preferred) if rules is not None else ()
+            of_pod = _parse_preferred(rules.preferred) if rules is not None else ()
         except SelectorError as error:
             problem = reword_for_version(str(error), self.release.minor)
             raise CycleError(f'running PreScore plugin "{self.name}": {problem}') from None
-        return (*self.added_preferred, *own) or None
+        return (*self.added_preferred, *of_pod) or None
 
     def score(self, state: Sequence[_WeightedTerm], node: NodeView) -> int:
         return sum(weight for weight, term in state if term.matches(node.name, node.labels))

@@ -48,7 +48,9 @@ def _post_quantum_certificate(spec: PodSpec) -> bool:
 
 
 def _seccomp_profile_from_registry(spec: PodSpec) -> bool:
-    contexts = [own.security_context for own in (*spec.containers, *spec.init_containers)]
+    contexts = [
+        container.security_context for container in (*spec.containers, *spec.init_containers)
+    ]
     return any(
         context is not None
         and context.seccomp_profile is not None
@@ -63,8 +65,13 @@ def _cgroup_namespace(spec: PodSpec) -> bool:
 
 
 def _cgroup_mount_mode(spec: PodSpec) -> bool:
-    contexts = (own.security_context for own in (*spec.containers, *spec.init_containers))
-    return any(own and own.cgroup_options and own.cgroup_options.mount_mode for own in contexts)
+    contexts = (
+        container.security_context for container in (*spec.containers, *spec.init_containers)
+    )
+    return any(
+        context and context.cgroup_options and context.cgroup_options.mount_mode
+        for context in contexts
+    )
 
 
 def _process_limit(spec: PodSpec) -> bool:

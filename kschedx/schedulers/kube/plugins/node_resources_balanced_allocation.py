@@ -1,6 +1,7 @@
 """NodeResourcesBalancedAllocation: prefer nodes whose resources fill up evenly.
 
-Upstream: plugins/noderesources/balanced_allocation.go (v1.32.13, v1.35.4, v1.36.3), PreScore, Score.
+Upstream: plugins/noderesources/balanced_allocation.go (v1.32.13, v1.35.4, v1.36.3), PreScore,
+Score.
 Differences: none.
 """
 

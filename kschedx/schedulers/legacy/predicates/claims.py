@@ -53,7 +53,7 @@ def claims_of(
     The claim is None if it is not in the snapshot.
     """
     names = (v.persistent_volume_claim for v in pod.pod.spec.volumes)
-    for key in dict.fromkeys(f"{pod.namespace}/{own.claim_name}" for own in names if own):
+    for key in dict.fromkeys(f"{pod.namespace}/{name.claim_name}" for name in names if name):
         yield key, snapshot.get(PersistentVolumeClaim, key)
 
 

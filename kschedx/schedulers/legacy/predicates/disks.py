@@ -134,7 +134,7 @@ class MaxVolumeCount(ClaimFilter):
                     yield from self._volume_of_claim(f"{pod.namespace}/{name}", snapshot)
 
     def _volume_of_claim(self, key: str, snapshot: Snapshot) -> Iterator[CountedVolume]:
-        """Yield the disk behind a PersistentVolumeClaim, if it is of this predicate's kind, such as EBS.
+        """Yield the disk behind a claim, if it is of this predicate's kind, such as EBS.
 
         If the claim's volume is unknown, yield the claim itself. Such a claim counts towards the
         limits of all kinds of disk.

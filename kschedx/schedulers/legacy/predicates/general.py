@@ -115,5 +115,5 @@ class GeneralPredicates(NodeFilter):
         return Prepared([(part, known.state) for part, known in prepared if not known.skip])
 
     def filter(self, state: Sequence[tuple[NodeFilter, Any]], node: NodeView) -> Iterator[Cause]:
-        for part, own in state:
-            yield from part.filter(own, node)
+        for part, part_state in state:
+            yield from part.filter(part_state, node)

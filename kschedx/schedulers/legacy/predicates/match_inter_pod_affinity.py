@@ -34,7 +34,7 @@ def namespaces_of(term: AffinityTerm, owner_namespace: str) -> frozenset[str]:
 
 
 def selects(term: AffinityTerm, owner_namespace: str, pod: PodView) -> bool:
-    """Return whether a term of a pod in `owner_namespace` selects `pod`, without a namespaceSelector."""
+    """Return whether a term in `owner_namespace` without a namespaceSelector selects `pod`."""
     return pod.namespace in namespaces_of(term, owner_namespace) and term.selector.matches(
         pod.labels
     )

@@ -1,7 +1,8 @@
 """InterPodAffinityPriority: score nodes by the affinity terms of the pod and of running pods.
 
 Upstream: pkg/scheduler/algorithm/priorities/interpod_affinity.go (v1.11.10).
-Differences: terms with an invalid selector count for nothing; upstream ends the cycle with an error.
+Differences: terms with an invalid selector count for nothing; upstream ends the cycle with an
+error.
 """
 
 from collections.abc import Iterator, Mapping, Sequence

@@ -109,7 +109,10 @@ def _error_in(expressions: Sequence[NodeSelectorRequirement]) -> str:
             if expression.operator in (GREATER_THAN, LESS_THAN) and parse_integer(value) is None:
                 return "for 'Gt', 'Lt' operators, the value must be an integer"
             if complaint := label_value_error(value):
-                return f"invalid label value: {go_quote(value)}: {reword_for_version(complaint, minor=11)}"
+                return (
+                    f"invalid label value: {go_quote(value)}: "
+                    f"{reword_for_version(complaint, minor=11)}"
+                )
     return "a preferred node affinity term cannot be parsed"
 
 

@@ -1,7 +1,8 @@
 """The priorities that spread the pods of a Service or controller over nodes, zones or labels.
 
-Upstream: pkg/scheduler/algorithm/priorities (v1.11.10), selector_spreading.go, metadata.go. It intends
-ServiceSpreadingPriority to use only the selectors of Services, but also uses those of controllers.
+Upstream: pkg/scheduler/algorithm/priorities (v1.11.10), selector_spreading.go, metadata.go. It
+intends ServiceSpreadingPriority to use only the selectors of Services, but also uses those of
+controllers.
 Differences: a Service or controller with an invalid selector is ignored; upstream then ignores all
 objects of that kind. Of several Services that select the pod, the first in the snapshot counts.
 """

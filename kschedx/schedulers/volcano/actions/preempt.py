@@ -104,7 +104,11 @@ def _preempt(
     nodes, _ = search.find_nodes(task, session.resolvable_nodes(task))
 
     def candidates(node: NodeInfo) -> list[Task]:
-        pool = [own for own in node.tasks.values() if may_evict(task, own, within_job=within_job)]
+        pool = [
+            candidate
+            for candidate in node.tasks.values()
+            if may_evict(task, candidate, within_job=within_job)
+        ]
         return session.victims("preemptable", task, pool)
 
     arguments = session.configuration.arguments_of(REASON)
@@ -123,18 +127,18 @@ def _candidate_node_test(session: Session, task: Task) -> Callable[[NodeInfo], b
     task will fit there once terminating pods are gone, provided that the queue has room for the
     task.
     """
-    own = task.job.queue if task.job is not None else ""
+    queue = task.job.queue if task.job is not None else ""
     queues = session.cache.of_each_node(_queues_on, _queues_on)
-    if session.allocatable(session.queues[own], task) is not None:
-        return lambda node: own in queues[node.name]
+    if session.allocatable(session.queues[queue], task) is not None:
+        return lambda node: queue in queues[node.name]
     room = fits_future_idle(session, task)
-    return lambda node: room[node.name] or own in queues[node.name]
+    return lambda node: room[node.name] or queue in queues[node.name]
 
 
 def _queues_on(node: NodeInfo) -> frozenset[str]:
     tasks = node.tasks.values()
     return frozenset(
-        own.job.queue for own in tasks if own.job is not None and own.status in EVICTABLE
+        task.job.queue for task in tasks if task.job is not None and task.status in EVICTABLE
     )
 
 

@@ -69,7 +69,7 @@ def may_evict(session: Session, reclaimer: Task, victim: Task) -> bool:
 
 
 def _reclaim_on(session: Session, statement: Statement, task: Task, node: NodeInfo) -> bool:
-    pool = [own for own in node.tasks.values() if may_evict(session, task, own)]
+    pool = [candidate for candidate in node.tasks.values() if may_evict(session, task, candidate)]
     if not pool:
         return False
     victims = session.victims("reclaimable", task, pool)

@@ -76,8 +76,8 @@ class Sla(VolcanoPlugin):
 
     def _due(self, job: JobInfo) -> float | None:
         """Return the time at which the job's waiting time runs out, or None if it has no limit."""
-        own = _go_duration(job.group.metadata.annotations.get(WAITING_TIME, ""))
-        limit = own if own is not None else self._common
+        of_job = _go_duration(job.group.metadata.annotations.get(WAITING_TIME, ""))
+        limit = of_job if of_job is not None else self._common
         return None if limit is None else (_seconds_of(job.created) or 0.0) + limit
 
     def job_order(self, left: JobInfo, right: JobInfo) -> float:

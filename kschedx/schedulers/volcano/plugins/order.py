@@ -32,10 +32,10 @@ class Priority(VolcanoPlugin):
         return [victim for victim in candidates if self._outranks(preemptor, victim)]
 
     def _outranks(self, preemptor: Task, victim: Task) -> bool:
-        own, other = preemptor.job, victim.job
-        if own is None or other is None or own is other:
+        job, other = preemptor.job, victim.job
+        if job is None or other is None or job is other:
             return victim.priority < preemptor.priority
-        return other.priority < own.priority
+        return other.priority < job.priority
 
     def job_starving(self, job: JobInfo) -> bool:
         return job.count(_PLANNED) < len(job.tasks)
@@ -101,7 +101,7 @@ class Drf(VolcanoPlugin):
         super().__init__(arguments, world)
         self._names = world.total.names
         self._allocated = {key: job.allocated.copy() for key, job in world.jobs.items()}
-        self._shares = {key: self._share(own) for key, own in self._allocated.items()}
+        self._shares = {key: self._share(allocated) for key, allocated in self._allocated.items()}
 
     def _share(self, allocated: Resources) -> float:
         return largest_share(allocated, self.world.total, self._names)
@@ -117,7 +117,7 @@ class Drf(VolcanoPlugin):
         """
         if preemptor.job is None:
             return []
-        own = self._share(self._allocated[preemptor.job.key].plus(preemptor.request))
+        share = self._share(self._allocated[preemptor.job.key].plus(preemptor.request))
         left: dict[str, Resources] = {}
         victims = []
         for victim in candidates:
@@ -127,7 +127,7 @@ class Drf(VolcanoPlugin):
             rest = left.setdefault(key, self._allocated[key].copy())
             rest.sub(victim.request)
             other = self._share(rest)
-            if own < other or abs(own - other) <= _EQUAL:
+            if share < other or abs(share - other) <= _EQUAL:
                 victims.append(victim)
         return victims
 

@@ -1,6 +1,7 @@
 """predicates: kube-scheduler's filters, apart from the one for resources.
 
-Upstream: pkg/scheduler/plugins/predicates/predicates.go (v1.15), with the filters of Kubernetes 1.36.
+Upstream: pkg/scheduler/plugins/predicates/predicates.go (v1.15), with the filters of Kubernetes
+1.36.
 Differences: device claims are not modelled.
 """
 

@@ -129,7 +129,10 @@ def _accounts(world: SessionState) -> dict[str, QueueAccount]:
     jobs: dict[str, list[JobInfo]] = {name: [] for name in world.queues}
     for job in world.jobs.values():
         jobs[job.queue].append(job)
-    return {name: QueueAccount(world.queues[name], own, left) for name, own in jobs.items()}
+    return {
+        name: QueueAccount(world.queues[name], queue_jobs, left)
+        for name, queue_jobs in jobs.items()
+    }
 
 
 def shortages(
@@ -137,7 +140,7 @@ def shortages(
 ) -> tuple[Shortage, ...]:
     """Build a Shortage record for each resource in `names`, to show why a queue has no room."""
     return tuple(
-        Shortage(name, *(unit_amount(name, own.get(name)) for own in (asked, taken, limit)))
+        Shortage(name, *(unit_amount(name, amounts.get(name)) for amounts in (asked, taken, limit)))
         for name in names
     )
 

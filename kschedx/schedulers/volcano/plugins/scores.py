@@ -74,7 +74,7 @@ class NodeOrder(VolcanoPlugin):
         self._images: dict[Hashable, Any] = {}
         """A cache of ImageLocality states, which are slow to prepare, keyed by a pod's images."""
         self._of_all = 0.0
-        """The constant TaintToleration score that all nodes get if none has a PreferNoSchedule taint.
+        """The constant TaintToleration score of all nodes if none has a PreferNoSchedule taint.
 
         It is 0 if some node has such a taint. The plugin then scores each node.
         """
@@ -83,8 +83,10 @@ class NodeOrder(VolcanoPlugin):
             for node in world.nodes.values()
             for taint in node.view.node.spec.taints
         ):
-            taints = [own for own in self._compared if isinstance(own[1], TaintToleration)]
-            self._compared = [own for own in self._compared if own not in taints]
+            taints = [
+                weighted for weighted in self._compared if isinstance(weighted[1], TaintToleration)
+            ]
+            self._compared = [weighted for weighted in self._compared if weighted not in taints]
             self._of_all = float(sum(weight * MAX_NODE_SCORE for weight, _ in taints))
 
     def _prepare(self, task: Task) -> tuple[Any, ...]:
@@ -119,7 +121,9 @@ class NodeOrder(VolcanoPlugin):
         )
 
     def uniform_score(self, task: Task) -> float | None:
-        states = (own.prepare_score(task.view, self.world.kube, ()) for _, own in self._compared)
+        states = (
+            plugin.prepare_score(task.view, self.world.kube, ()) for _, plugin in self._compared
+        )
         try:
             return self._of_all if all(state is None for state in states) else None
         except CycleError:
@@ -152,7 +156,7 @@ class Binpack(VolcanoPlugin):
         keys = {name: f"binpack.resources.{name}" for name in named if name}
         keys |= {CPU: "binpack.cpu", MEMORY: "binpack.memory"}
         weights = {name: arguments.integer(key, 1) for name, key in keys.items()}
-        self._weights = {name: own if own >= 0 else 1 for name, own in weights.items()}
+        self._weights = {name: weight if weight >= 0 else 1 for name, weight in weights.items()}
 
     def shape(self, task: Task) -> Hashable | None:
         return ()

@@ -1,4 +1,4 @@
-"""The controller of Argo Rollouts in a simulated cluster. It scales ReplicaSets, as a Deployment's does.
+"""The controller of Argo Rollouts in a simulated cluster. It scales ReplicaSets.
 
 Upstream: argo-rollouts rollout/{controller,sync,restart}.go, utils/conditions (v1.10.2).
 Differences: a person promotes at once. A Rollout that is not under test stays in its pause.
@@ -84,7 +84,10 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         return self.world.initial.calendar.seconds(timestamp)
 
     def _read_state(self) -> UpdateState:
-        """Return the state that the status shows. What it lacks is inferred from the ReplicaSets."""
+        """Return the state that the status shows.
+
+        What it lacks is inferred from the ReplicaSets.
+        """
         item, sets = self._stored, replica_sets_by_age(self.world, self.owner)
         if item is None:
             return UpdateState()
@@ -210,7 +213,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
         return moment
 
     def _write_template(self, name: str) -> None:
-        """Create the new ReplicaSet, or point an existing one's anti-affinity at the stable pods."""
+        """Create the new ReplicaSet, or else point its anti-affinity at the stable pods."""
         world, template = self.world, set_template(self.item, name, self.state.stable)
         existing = (
             each for each in replica_sets_by_age(world, self.owner) if _hash_of(each) == name

@@ -1,4 +1,4 @@
-"""The sizes that Argo Rollouts gives the ReplicaSets of a canary update, and their shares of traffic.
+"""The sizes that Argo Rollouts gives the ReplicaSets of a canary update, and their traffic.
 
 Upstream: argo-rollouts utils/replicaset/canary.go, rollout/{trafficrouting,service}.go (v1.10.2).
 Differences: the router applies a weight at once, and experiments get no traffic.
@@ -40,7 +40,7 @@ def step_reached(moment: Moment, weights: TrafficWeights | None) -> bool:
 
 
 def enough_available(moment: Moment, size: SetSize, wanted: int) -> bool:
-    """Return whether a ReplicaSet has `wanted` available pods, or meets replicaProgressThreshold."""
+    """Return whether a ReplicaSet has `wanted` pods available or meets replicaProgressThreshold."""
     threshold = moment.item.canary.replica_progress_threshold
     if threshold is None or threshold.value < 0:
         return wanted == size.replicas == size.available

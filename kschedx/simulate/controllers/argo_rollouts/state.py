@@ -1,4 +1,4 @@
-"""What one sync of Argo Rollouts' controller reads: the Rollout, its progress and its ReplicaSets."""
+"""What one sync of Argo Rollouts' controller reads: the Rollout, its progress and ReplicaSets."""
 
 from kschedx.api.record import Record
 from kschedx.api.workloads.argo_rollout import ArgoRollout, CanaryStep, TrafficWeights
@@ -17,7 +17,10 @@ class SetSize(Record):
 
 
 class UpdateState(Record):
-    """How far a Rollout's update has come. Its controller keeps this in the status and in Services."""
+    """How far a Rollout's update has come.
+
+    Its controller keeps this in the status and in Services.
+    """
 
     stable: str = ""
     """The hash of the stable ReplicaSet; empty before the first pods are created."""

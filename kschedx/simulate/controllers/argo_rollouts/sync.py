@@ -280,7 +280,7 @@ class Sync:
 
 
 def peak_pods(start: Moment) -> int:
-    """Return the fewest pods that must fit at the same time for the rest of an update to complete."""
+    """Return the fewest pods that must fit at once for the rest of an update to complete."""
     most, _ = _play(start, None)
     least = min(start.item.replicas, most)
     return least + bisect_left(range(least, most), x=True, key=lambda room: _play(start, room)[1])

@@ -21,14 +21,17 @@ from kschedx.cluster.placement import HOSTNAME
 from kschedx.snapshot.admission.defaults import template_defaults
 
 
-def set_template(item: ArgoRollout, own: str, stable: str) -> PodTemplate:
-    """Return the template of the new ReplicaSet. `own` is its hash, and `stable` the stable one's."""
+def set_template(item: ArgoRollout, revision: str, stable: str) -> PodTemplate:
+    """Return the template of the new ReplicaSet.
+
+    `revision` is its hash, and `stable` the stable one's.
+    """
     template = template_defaults(item.template)
-    is_stable = stable in ("", own)
+    is_stable = stable in ("", revision)
     extra = _role_metadata(item)[is_stable]
     metadata = replace(
         template.metadata,
-        labels={**template.metadata.labels, **extra.labels, ROLLOUT_HASH_LABEL: own},
+        labels={**template.metadata.labels, **extra.labels, ROLLOUT_HASH_LABEL: revision},
         annotations={**template.metadata.annotations, **extra.annotations},
     )
     apart = item.settings.anti_affinity

@@ -36,12 +36,18 @@ def budget_story(simulated: SimulatedMaintenance, first: UnevictedPod, staying: 
 def several_budgets_story(
     simulated: SimulatedMaintenance, first: UnevictedPod, staying: str
 ) -> Story:
-    """Explain why a pod with several budgets stays. One that selects it only for now comes first."""
+    """Explain why a pod with several budgets stays.
+
+    One that selects it only for now comes first.
+    """
     keys, rule = first.budgets, "API server evicts no pod that has more than one budget."
     for key in keys:
         if obstacle := simulated.operators.obstacle(key, first.pod):
             others = [other for other in keys if other != key]
-            also = f"{agree(len(others), 'Budget', 'Budgets')} {few_names(others)} also {agree(len(others), 'selects', 'select')}"
+            also = (
+                f"{agree(len(others), 'Budget', 'Budgets')} {few_names(others)} also "
+                f"{agree(len(others), 'selects', 'select')}"
+            )
             sentences = obstacle.sentence, f"{also} the pod, and the {rule}"
             return Story(f"PodDisruptionBudget {key} {obstacle.cause}", sentences)
     return Story(
@@ -72,7 +78,10 @@ def _explain(simulated: SimulatedMaintenance, first: UnevictedPod, staying: str)
     if never_allows(budget.spec, status.expected_pods):
         pods = format_count(status.expected_pods, "pod")
         return Story(f"{name} never allows an eviction", (f"With {rule} and {pods}, {keeps}.",))
-    needs = f"It needs {format_count(status.desired_healthy, 'Ready pod')} and has {status.current_healthy}, so {keeps}."
+    needs = (
+        f"It needs {format_count(status.desired_healthy, 'Ready pod')} and "
+        f"has {status.current_healthy}, so {keeps}."
+    )
     if refused := list(refusal_sentences(simulated.refusals(key))):
         return Story(f"{name} waits for a pod that cannot be created", (needs, *refused))
     active = [live for live in covered if live.active]

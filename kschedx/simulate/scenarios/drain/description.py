@@ -130,8 +130,8 @@ class _Description:
         evicted = any(event.facts.get("why") == "evicted" for event in self.world.events)
         if evicted and not snapshot.read(PodDisruptionBudget):
             return (
-                "the snapshot contains no PodDisruptionBudget objects, which could forbid evictions "
-                "(--complete if the cluster has none)",
+                "the snapshot contains no PodDisruptionBudget objects, "
+                "which could forbid evictions (--complete if the cluster has none)",
             )
         return ()
 

@@ -173,7 +173,8 @@ class _DrainProblem(FixProblem[DrainTrial]):
         simulated = self._runs[trial.edits]
         if _is_stuck(simulated):
             last = trial.depth + 1 == _MAX_DEPTH
-            others = *simulated.blocked, *self.blocking * (self._is_refused and not trial.depth)
+            at_start = self.blocking if self._is_refused and not trial.depth else ()
+            others = *simulated.blocked, *at_start
             return None if last else self._extend_for_all(trial, simulated, others)
         # Without its preferred remedy, a trial only repeats what the first one has tried.
         is_new = trial.used_preferred or trial.preferred == self._remedies[0]
@@ -184,7 +185,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
         return fix
 
     def _simulate(self, plan: Maintenance) -> SimulatedMaintenance:
-        """Simulate a fix. A grace period beyond a service's time limit does not count against it."""
+        """Simulate a fix. A grace period beyond a service's time limit is no fault of it."""
         simulated = plan.simulate(self.stuck.choices.repeat())
         if plan.replacement and not with_quick_stops(self.stuck):
             quick = with_quick_stops(simulated)
@@ -197,7 +198,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
     def _extend_for_all(
         self, trial: DrainTrial, simulated: SimulatedMaintenance, others: Sequence[UnevictedPod]
     ) -> DrainTrial | None:
-        """Add an edit for the first blocked pod, and for each of the `others` that will never leave.
+        """Add an edit for the first blocked pod, and for each of the `others` that never leave.
 
         Pods whose budgets only wait for room may profit from the same edit, so they get none yet.
         """
@@ -219,14 +220,14 @@ class _DrainProblem(FixProblem[DrainTrial]):
         remedies = Remedies(self.stuck, trial, simulated, first)
         others = (other for other in self._remedies if other != Remedies.reorder_nodes)
         for remedy in dict.fromkeys((Remedies.add_needed_options, trial.preferred, *others)):
-            allowed = (own for own in remedy(remedies) if own.is_allowed)
+            allowed = (candidate for candidate in remedy(remedies) if candidate.is_allowed)
             if extended := next(allowed, None):
                 used = trial.used_preferred or remedy == trial.preferred
                 return replace(extended, used_preferred=used)
         return None
 
     def _fix(self, trial: DrainTrial, simulated: SimulatedMaintenance) -> Fix | None:
-        """Turn the candidate `trial`, with which no pod blocks the drain, into a Fix for the report.
+        """Turn the candidate `trial`, with which no pod blocks the drain, into a report's Fix.
 
         Returns None if the simulated drain still does not complete.
         """

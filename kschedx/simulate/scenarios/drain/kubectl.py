@@ -148,7 +148,7 @@ def is_skipped(world: World, live: LivePod, options: DrainOptions) -> bool:
 
 
 def _deletion_time(world: World, live: LivePod) -> Seconds | None:
-    """Return the pod's deletionTimestamp, which is the end of its grace period; None if it has none."""
+    """Return the pod's deletionTimestamp, which is the end of its grace period, or None."""
     initial = world.initial
     stated = initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
     if stated is None or (initial.has(live) and initial.store.pods[live.key].terminating):
@@ -160,7 +160,10 @@ def _deletion_time(world: World, live: LivePod) -> Seconds | None:
 
 
 def _is_overdue(world: World, live: LivePod, options: DrainOptions) -> bool:
-    """Whether the pod was deleted so long ago that kubectl does not wait. Upstream: shouldSkipPod."""
+    """Whether the pod was deleted so long ago that kubectl does not wait.
+
+    Upstream: shouldSkipPod.
+    """
     due = _deletion_time(world, live)
     return due is not None and world.now >= due + options.skip_wait_seconds + 1
 

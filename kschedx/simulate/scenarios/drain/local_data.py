@@ -44,7 +44,7 @@ def tied_node(live: LivePod, simulated: SimulatedMaintenance) -> tuple[str, tupl
 
 
 def waits_for_return(workload: WorkloadReadiness, simulated: SimulatedMaintenance) -> bool:
-    """Whether a workload stays up, and lacks only pods that can run nowhere but on a drained node."""
+    """Whether a workload stays up, and lacks only pods that can only run on a drained node."""
     pods = [simulated.world.store.pods[key] for key in workload.pending]
     return (
         simulated.maintenance.replacement is None

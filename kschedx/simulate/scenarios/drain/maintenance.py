@@ -103,7 +103,10 @@ class Maintenance(Record):
     """
     timing: Timing = field(default_factory=Timing)
     recovery: Recovery = Recovery.NONE
-    """What becomes of pods that are not Ready. A revision that has long had no Ready pod gets none."""
+    """What becomes of pods that are not Ready.
+
+    A revision that has long had no Ready pod gets none.
+    """
     after_taint_evictions: bool = False
     """Whether to begin only when NoExecute taints have evicted their pods, as on a dead node."""
     first: tuple[Workload, ...] = ()
@@ -210,13 +213,13 @@ class SimulatedMaintenance(Record, dict=True):
 
     @property
     def broken_workloads(self) -> set[Owner]:
-        """The drained workloads with a revision whose pods all fail, as its new ones are assumed to."""
+        """The drained workloads with a revision whose pods all fail, as new ones probably will."""
         owners = filter(None, (owner for owner, _ in self.world.initial.unready.broken))
         return set(map(self.world.store.top_owner, owners)) & self.world.watched
 
     @property
     def ailing_workloads(self) -> set[Owner]:
-        """The workloads that get a new Ready pod, although some of their pods fail in the snapshot."""
+        """The workloads that get a new Ready pod, although some of their pods now fail."""
         world, first = self.world, self.world.initial
         started = {event.workload for event in world.events if event.code == "ready"}
 
@@ -269,13 +272,17 @@ class SimulatedMaintenance(Record, dict=True):
         world = self.world
         pods = world.initial.covered_pods(budget) if world.blocked.reasons else ()
         owners = filter(None, set(map(world.store.workload_of, pods)))
-        return {own: why for own in sorted(owners) if (why := world.refusal_of(own))}
+        return {owner: why for owner in sorted(owners) if (why := world.refusal_of(owner))}
 
     def refusals_of(self, losing: Iterable[WorkloadReadiness]) -> dict[Owner, CreationRefusal]:
         """Return those of the workloads whose new pods are refused, with the reasons."""
         world, names = self.world, {each.workload for each in losing}
         owners = sorted(set(map(world.store.top_owner, world.blocked.reasons)))
-        return {own: why for own in owners if str(own) in names and (why := world.refusal_of(own))}
+        return {
+            owner: why
+            for owner in owners
+            if str(owner) in names and (why := world.refusal_of(owner))
+        }
 
     def is_new(self, live: LivePod) -> bool:
         return not self.world.initial.has(live)

@@ -31,9 +31,8 @@ def with_first_step(simulated: SimulatedMaintenance, fixes: tuple[Fix, ...]) -> 
     free = [fix for fix in fixes if fix.cost <= Cost.REPAIRED]
     budgets = (key for blocked in simulated.blocked[:1] for key in blocked.budgets)
     # Nothing shows that an unknown operator ever lifts its budget, so that hope comes last.
-    hope = [Fix.of_manual_step(_START_ANYWAY)] * any(
-        map(simulated.operators.unknown_owner, budgets)
-    )
+    has_unknown_owner = any(map(simulated.operators.unknown_owner, budgets))
+    hope = [Fix.of_manual_step(_START_ANYWAY)] if has_unknown_owner else []
     return (*free, *advice, *(fix for fix in fixes if fix not in free), *hope)
 
 
@@ -67,14 +66,14 @@ def _repair(live: LivePod) -> ManualStep:
 
 
 def manual_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix, ...]:
-    """Return advice on operators' budgets, lost local volumes and the timeout of a managed service."""
+    """Return advice on operators' budgets, lost local volumes and a managed service's timeout."""
     return tuple(map(Fix.of_manual_step, _steps(simulated, run)))
 
 
 def _steps_for_tied_pod(
     simulated: SimulatedMaintenance, down: LivePod, blocked: LivePod
 ) -> Iterator[ManualStep]:
-    """Yield advice for an operator's budget that waits for a pod which only a drained node can run."""
+    """Yield advice for an operator's budget whose awaited pod needs a drained node."""
     node, claims = tied_node(down, simulated)
     replacement = simulated.maintenance.replacement
     if not node or not simulated.is_new(down):
@@ -91,11 +90,17 @@ def _steps_for_tied_pod(
         )
     elif claims and blocked.node == node:
         yield ManualStep(
-            f"If several pods of {owner} may be down at once, delete those on {node} while the drain waits.",
+            (
+                f"If several pods of {owner} may be down at once, "
+                f"delete those on {node} while the drain waits."
+            ),
             (f"That bypasses the budget. They can start again when {node} is uncordoned.",),
         )
         yield ManualStep(
-            f"If other replicas have its data, delete {agree(len(claims), 'claim', 'claims')} {few_names(claims)} and pod {down.key} while the drain waits.",
+            (
+                f"If other replicas have its data, delete {agree(len(claims), 'claim', 'claims')} "
+                f"{few_names(claims)} and pod {down.key} while the drain waits."
+            ),
             (
                 "The pod then starts with an empty volume, if another node can provide one.",
                 f"Repeat that if the drain waits for another pod that is tied to {node}.",
@@ -118,10 +123,14 @@ def _steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualSte
                 yield from _steps_for_tied_pod(simulated, down, blocked.pod)
     if run.lost_claims:
         yield ManualStep(
-            "Copy the data off each node before it is replaced, or make sure that other replicas have it.",
+            (
+                "Copy the data off each node before it is replaced, "
+                "or make sure that other replicas have it."
+            ),
             ("Then delete the claim and its pod, so that the pod starts with an empty volume.",),
         )
     if simulated.maintenance.replacement and any(node.out_of_time for node in simulated.drained):
         yield ManualStep(
-            "Raise the drain timeout of the node pool, or drain such nodes with kubectl before the upgrade."
+            "Raise the drain timeout of the node pool, "
+            "or drain such nodes with kubectl before the upgrade."
         )

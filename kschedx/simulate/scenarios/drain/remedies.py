@@ -70,7 +70,7 @@ class DrainTrial(Trial, kw_only=True):
     preferred: Remedy
     """The remedy, such as adding a node, that is tried first whenever a pod blocks the drain."""
     used_preferred: bool = False
-    """Whether the remedy `preferred`, such as adding a node, is already part of this candidate fix."""
+    """Whether the remedy `preferred`, such as adding a node, is already part of this fix."""
     steps: tuple[Step, ...] = ()
     only: frozenset[object] | None = None
     """The identities of the edits that may be used; None allows all."""
@@ -107,12 +107,18 @@ class DrainTrial(Trial, kw_only=True):
 
 
 def edit_identity(edit: Edit) -> object:
-    """Return a key for an edit. Options and orders are one edit that changes as the search goes on."""
+    """Return a key for an edit.
+
+    Options and orders are one edit that changes as the search goes on.
+    """
     return edit.code if isinstance(edit, AddDrainOptions | OrderNodes) else edit
 
 
 class Remedies(Record):
-    """The ways to let one blocked pod leave. Each yields the trial with one more edit, if it applies."""
+    """The ways to let one blocked pod leave.
+
+    Each yields the trial with one more edit, if it applies.
+    """
 
     stuck: SimulatedMaintenance
     """The drain without any edit."""
@@ -185,7 +191,7 @@ class Remedies(Record):
                 yield self._with_workload_edit(edit, changed)
 
     def narrow_budget(self) -> Iterator[DrainTrial]:
-        """Take the pods that the budget cannot count out of its selector, by a label of their own."""
+        """Take the pods that the budget cannot count out of its selector, by a label."""
         for key in self.blocked.budgets[:1]:
             wrong = uncountable_pods(self.world, key)
             others = [live for live in covered_pods(self.world, key) if live not in wrong]
@@ -350,7 +356,7 @@ class Remedies(Record):
                 yield from self._with_new_edit(edit, replace(plan, snapshot=snapshot))
 
     def one_at_a_time(self) -> Iterator[DrainTrial]:
-        """Split a drain of several nodes, if a budget waits for a pod that needs another of them."""
+        """Split a drain of several nodes, if a budget waits for a pod that needs one of them."""
         plan, blocked = self.plan, self.blocked
         several = plan.replacement is None and len(plan.nodes) > 1
         waits = blocked.why is BlockReason.BUDGET and not is_hopeless(self.simulated, blocked)
@@ -363,7 +369,7 @@ class Remedies(Record):
             yield split
 
     def loosen_in_resource(self) -> Iterator[DrainTrial]:
-        """Change the custom resource so that its operator allows one eviction, or has no budgets."""
+        """Change the resource so that its operator allows one eviction, or has no budgets."""
         plan, simulated = self.plan, self.simulated
         for key, managed in self._writers():
             rules, budget = managed.rules, plan.snapshot.get(PodDisruptionBudget, key)
@@ -418,7 +424,7 @@ class Remedies(Record):
         return edit.step(self.stuck.blocked[0].pod.pod, plan.cluster)
 
     def _workload(self) -> Rollable | None:
-        """Return the blocked pod's workload with the trial's edits, if it can be scaled and rolled out."""
+        """Return the blocked pod's edited workload, if it can be scaled and rolled out."""
         owner = self.world.store.workload_of(self.blocked.pod)
         item = self.world.initial.store.workloads.get(owner) if owner is not None else None
         item = next((each for each in self.plan.first if Owner.of(each) == owner), item)

@@ -1,8 +1,8 @@
 """The verdict on a drain whose outcome depends on things that a snapshot does not show.
 
-These are the order of events and of the nodes, the zone of a surge node, how long pods take to stop,
-whether a pod returns to its node or recovers, when a taint evicts pods, and whether an operator lifts
-its budget. The drain is simulated both ways.
+These are the order of events and of the nodes, the zone of a surge node, how long pods take to
+stop, whether a pod returns to its node or recovers, when a taint evicts pods, and whether an
+operator lifts its budget. The drain is simulated both ways.
 """
 
 from collections.abc import Iterable, Iterator
@@ -30,7 +30,10 @@ _QUICK_STOP_SECONDS: Final = 1
 _MAX_ROUNDS: Final = 10
 """Maximum number of times that a stuck drain is simulated again without one more obstacle."""
 _MAX_VARIANTS: Final = 4
-_ZONE_RISK: Final = "A surge node may come in another zone than the node that it replaces. In the right zone, the upgrade completes."
+_ZONE_RISK: Final = (
+    "A surge node may come in another zone than the node that it replaces. "
+    "In the right zone, the upgrade completes."
+)
 _RECOVERY_RISK: Final = "If the pods that are not Ready now recover, the {} completes."
 _ORDER_RISK: Final = (
     "The service takes the nodes in random order. In another order, the upgrade completes."
@@ -72,7 +75,7 @@ def outlook(explored: Exploration[SimulatedMaintenance], on_progress: OnProgress
         return Outlook(worst)
     if hopeful.succeeds:
         recovers = hopeful.maintenance.recovery is not plan.recovery
-        return Outlook(worst, hopeful, (_RECOVERY_RISK.format(what),) * recovers)
+        return Outlook(worst, hopeful, (_RECOVERY_RISK.format(what),) if recovers else ())
     same = {each.budgets for each in worst.blocked[:1]} == {b.budgets for b in hopeful.blocked[:1]}
     return Outlook(hopeful, earlier=None if same else worst)
 
@@ -141,9 +144,12 @@ def _other_node_orders(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance,
 
 
 def _after_taints(run: SimulatedMaintenance) -> Iterator[tuple[Maintenance, str]]:
-    """Yield the plan as it goes once taints have evicted their pods, as on a node that just died."""
+    """Yield the plan as it goes once taints have evicted their pods, as on a dead node."""
     if nodes := sorted({live.node for live in run.world.initial.evicted_by_taints}):
-        risk = f"That depends on when a taint evicts the pods of {few_names(nodes)}, which are then replaced."
+        risk = (
+            f"That depends on when a taint evicts the pods of {few_names(nodes)}, "
+            "which are then replaced."
+        )
         yield replace(run.maintenance, after_taint_evictions=True), risk
 
 
@@ -202,7 +208,7 @@ def without_budgets(plan: Maintenance, keys: Iterable[str]) -> Maintenance:
 
 
 def blocking_pods(stuck: SimulatedMaintenance, on_progress: OnProgress) -> dict[str, UnevictedPod]:
-    """Return a blocked pod for each budget that stops the drain, also on nodes that it never reaches.
+    """Return a blocked pod per budget that stops the drain, also on nodes that it never gets to.
 
     The drain is simulated again without the budgets that have been found, until no other stops it.
     """

@@ -114,7 +114,8 @@ class DrainTeller:
         losing, known = self._run.losing, shown.losing if shown else ()
         left = {each.workload: each.after for each in known}
         if worse := [each for each in losing if each.after < left.get(each.workload, each.before)]:
-            yield f"But {_loss(worse)}{self._meanwhile() * all(w.pending for w in worse)}."
+            meanwhile = self._meanwhile() if all(each.pending for each in worse) else ""
+            yield f"But {_loss(worse)}{meanwhile}."
         owned = [each for each in self._run.unknown if each.kind == "Pod"]
         yield from (f"{each.reason}, but that is not checked." for each in owned[:1])
         # A replica that was Pending has got a node, so the numbers hide that another one waits.
@@ -154,7 +155,10 @@ class DrainTeller:
             return story.UNSETTLED
         if self._simulated.stopped_at:
             unknown = "The outcome depends on whether those pods become Ready."
-            cause = f"PodDisruptionBudget {self._blocked[0].budgets[0]} waits for pods that are not simulated"
+            cause = (
+                f"PodDisruptionBudget {self._blocked[0].budgets[0]} waits "
+                "for pods that are not simulated"
+            )
             if self._world.not_checked:
                 return Story(cause, (*story.undecided_story(self._world).sentences, unknown))
             return Story(cause, (f"It keeps {self._staying()} on {run.stopped_at}.", unknown))
@@ -167,7 +171,10 @@ class DrainTeller:
                 f"{few_names(self._simulated.needing_recovery(run.losing))} may lose Ready pods",
                 (
                     f"The {self._what} completes, but it evicts pods that are not Ready now.",
-                    "Nothing shows whether they recover. The rest of this answer assumes that they do not.",
+                    (
+                        "Nothing shows whether they recover. "
+                        "The rest of this answer assumes that they do not."
+                    ),
                 ),
             )
         return Story(
@@ -186,7 +193,10 @@ class DrainTeller:
         budgets = [each.budget for each in run.budgets]
         delay = f"No disruption budget stops the {self._what}."
         if budgets:
-            delay = f"{story.name_budgets(budgets)} only {agree(len(budgets), 'delays', 'delay')} the {self._what}."
+            delay = (
+                f"{story.name_budgets(budgets)} only {agree(len(budgets), 'delays', 'delay')} "
+                f"the {self._what}."
+            )
         spared = self._spared()
         upgrade = self._plan.replacement is not None  # its nodes are back by the end
         if losing := [each for each in run.losing if upgrade or each.workload not in spared]:
@@ -198,7 +208,10 @@ class DrainTeller:
             return Story(
                 f"{format_count(count, 'pod')} of {owners} would wait for {nodes} to return",
                 (
-                    "That is routine for a storage cluster, which runs with less redundancy meanwhile.",
+                    (
+                        "That is routine for a storage cluster, "
+                        "which runs with less redundancy meanwhile."
+                    ),
                     delay,
                 ),
             )
@@ -214,7 +227,10 @@ class DrainTeller:
                 f"the new pods of {whose} are not checked",
                 (
                     f"{evicted}.",
-                    f"The controller of {names} is not simulated or not in the snapshot, so its new pods may or may not fit.",
+                    (
+                        f"The controller of {names} is not simulated or not in the snapshot, "
+                        "so its new pods may or may not fit."
+                    ),
                     delay,
                 ),
             )
@@ -268,14 +284,17 @@ class DrainTeller:
             harms.insert(0, "local data would be lost")
         both = (f"{harm}, and {by_force}" for harm in harms if losing or not unsure)
         cause = next(filter(story.fits_headline, both), by_force)
-        first = f"The drain of {left[0]} {'may get' if unsure else 'gets'} stuck{after_outcome(stuck.cause)}."
+        first = (
+            f"The drain of {left[0]} {'may get' if unsure else 'gets'} "
+            f"stuck{after_outcome(stuck.cause)}."
+        )
         forced = f"After {timeout} the node is removed with its pods, whatever their budgets allow."
         told = {sentence.partition(":")[0] for sentence in stuck.sentences[:2]}
         lost = [each for each in self._why_lost(losing) if each.partition(":")[0] not in told]
         return Story(cause, (first, *stuck.sentences[:2], forced), (*lost, *stuck.warnings))
 
     def _staying(self) -> str:
-        """Name the first pod that blocks the drain, and all pods that block it for the same reason."""
+        """Name the first pod that blocks the drain, and all that block it for the same reason."""
         first = self._blocked[0]
         alike = (first.why, first.budgets)
         return self._pods([b.pod for b in self._blocked if (b.why, b.budgets) == alike])
@@ -290,14 +309,20 @@ class DrainTeller:
             return Story(
                 f"{self._pods([first.pod])} comes back to the cordoned node",
                 (
-                    f"It tolerates the cordon, so the scheduler puts it on {first.pod.node} again after its eviction.",
+                    (
+                        "It tolerates the cordon, "
+                        f"so the scheduler puts it on {first.pod.node} again after its eviction."
+                    ),
                     "The service waits for the node to be empty.",
                 ),
             )
         if first.why is BlockReason.SEVERAL_BUDGETS:
             return several_budgets_story(self._simulated, first, self._staying())
         if next(node for node in self._simulated.drained if not node.drained).out_of_time:
-            waits = f"PodDisruptionBudget {first.budgets[0]} still keeps {self._staying()} on {first.pod.node} when it expires."
+            waits = (
+                f"PodDisruptionBudget {first.budgets[0]} still keeps {self._staying()} "
+                f"on {first.pod.node} when it expires."
+            )
             return Story("the timeout is too short", (waits,))
         return budget_story(self._simulated, first, self._staying())
 
@@ -316,7 +341,10 @@ class DrainTeller:
         if owned:
             objections[BlockReason.NO_CONTROLLER] = "no controller manages"
         return Story(
-            f"the command refuses to evict {kinds if len(by_reason) < len(_REFUSALS) else 'three kinds of pods'}",
+            (
+                "the command refuses to evict "
+                f"{kinds if len(by_reason) < len(_REFUSALS) else 'three kinds of pods'}"
+            ),
             (
                 *(
                     f"It needs {NEEDED_OPTION[why]}, because {objections[why]} {self._pods(pods)}."
@@ -366,7 +394,10 @@ class DrainTeller:
             if rest := others[_MAX_BUDGETS:]:
                 names, last = [*names, last], f"{len(rest)} more"
             listed = f"s {', '.join(names)} and {last}" if names else f" {last}"
-            yield f"PodDisruptionBudget{listed} also {agree(len(others), 'blocks', 'block')} the {self._what}."
+            yield (
+                f"PodDisruptionBudget{listed} also {agree(len(others), 'blocks', 'block')} "
+                f"the {self._what}."
+            )
 
     def _ending(self) -> str:
         node = next(each for each in self._simulated.drained if not each.drained)
@@ -389,12 +420,16 @@ class DrainTeller:
         if pending := next((each.pending[0] for each in losing if each.pending), None):
             yield from why_pending(self._simulated, self._world.store.pods[pending])
         if bare := [each.workload.removeprefix("Pod ") for each in losing if each.kind == "Pod"]:
-            yield f"Nothing recreates {few_names(bare)}, which {agree(len(bare), 'has', 'have')} no controller."
+            yield (
+                f"Nothing recreates {few_names(bare)}, "
+                f"which {agree(len(bare), 'has', 'have')} no controller."
+            )
         yield from story.refusal_sentences(self._simulated.refusals_of(losing))
         unready = [each.workload for each in losing if not (each.pending or each.is_refused)]
         if unready and not bare:
-            why = next((f": {why}" for _, why in self._world.cannot_start.values()), "")
-            yield f"The new pods of {few_names(unready)} do not become Ready{why * (len(unready) == 1)}."
+            reasons = self._world.cannot_start.values() if len(unready) == 1 else ()
+            why = next((f": {reason}" for _, reason in reasons), "")
+            yield f"The new pods of {few_names(unready)} do not become Ready{why}."
 
     # Damage and gaps
 
@@ -406,7 +441,10 @@ class DrainTeller:
         yield from story.preemption_warnings(self._simulated.own_events, world)
         yield from self._lost_data()
         if world.server.minor < 34 and any(each.kind == KRUISE_DAEMON_SET for each in run.unknown):
-            yield "A kubectl older than 1.34 may refuse to evict the pods of OpenKruise's DaemonSet without --force."
+            yield (
+                "A kubectl older than 1.34 may refuse to evict the pods of "
+                "OpenKruise's DaemonSet without --force."
+            )
         if abandoned := self._abandoned():
             yield f"The drain does not wait for {self._pods(abandoned)}, which may still run."
         if outcome is DrainOutcome.COMPLETES:
@@ -423,11 +461,17 @@ class DrainTeller:
             if self._plan.replacement is not None:
                 yield "A real upgrade may fail if such a pod keeps coming back."
         elif not told and (tolerant := self._tolerant_pods()):
-            yield f"The cordon does not keep out {self._pods(tolerant)}. The upgrade fails if such a pod keeps coming back."
+            yield (
+                f"The cordon does not keep out {self._pods(tolerant)}. "
+                "The upgrade fails if such a pod keeps coming back."
+            )
         pending = next((key for each in run.workloads for key in each.pending), None)
         yield from story.autoscaler_sentences(world, world.store.pods.get(pending or ""))
         if (custom := self._custom_owners()) and not self._may_lift():
-            yield f"The operator of {few_names(custom)} is not simulated. It may move its pods or change its budget."
+            yield (
+                f"The operator of {few_names(custom)} is not simulated. "
+                "It may move its pods or change its budget."
+            )
         elif run.unknown and (run.losing or outcome is not DrainOutcome.COMPLETES):
             names = few_names([each.workload for each in run.unknown])
             how = "could not be checked" if world.not_checked else "are not simulated"
@@ -436,7 +480,10 @@ class DrainTeller:
     def _ailing(self) -> Iterator[str]:
         losing = {each.workload for each in self._run.losing}
         if ailing := sorted(set(map(str, self._simulated.ailing_workloads)) - losing):
-            yield f"This assumes that the new pods of {few_names(ailing)} start, although others are refused, Pending or not Ready now."
+            yield (
+                f"This assumes that the new pods of {few_names(ailing)} start, "
+                "although others are refused, Pending or not Ready now."
+            )
 
     def _unprotected(self) -> Iterator[str]:
         """Yield sentences if a pod leaves a budget that allows no eviction, as it never starts."""
@@ -459,7 +506,7 @@ class DrainTeller:
         return sorted({str(o) for o in owners if o is not None and o.kind not in WORKLOADS_BY_NAME})
 
     def _may_lift(self) -> str:
-        """Return a sentence on who may still lift the budget that the story is about; may be empty."""
+        """Return a sentence on who may still lift the budget that the story is about, or ""."""
         if not self._blocked:
             return ""
         first = self._blocked[0]
@@ -480,7 +527,10 @@ class DrainTeller:
         deleted = {event.workload: event.pod for event in world.events if event.code == "deleted"}
         assumed = [str(o) for o, live in deleted.items() if self._operators.is_unknown(live)]
         if assumed:
-            yield f"This assumes that the operator of {few_names(sorted(assumed))} recreates pods with the same names and claims."
+            yield (
+                f"This assumes that the operator of {few_names(sorted(assumed))} "
+                "recreates pods with the same names and claims."
+            )
 
     def _lost_data(self, told: Collection[str] = ()) -> Iterator[str]:
         pods = [
@@ -507,13 +557,16 @@ class DrainTeller:
             live = max(pods, key=lambda each: grace_period(each.pod), default=None)
             if live and least_seconds <= grace_period(live.pod) <= self._run.seconds:
                 length = format_duration(grace_period(live.pod))
-                yield f"It is faster if {self._pods([live])} stops before its grace period of {length} ends."
+                yield (
+                    f"It is faster if {self._pods([live])} stops before its "
+                    f"grace period of {length} ends."
+                )
 
     def _abandoned(self) -> list[LivePod]:
         return [live for node in self._simulated.drained for live in node.abandoned]
 
     def _surge_zones(self) -> Iterator[str]:
-        """Yield a warning if evicted pods need a node in their zone, which a surge node may not be."""
+        """Yield a warning if evicted pods need a node in their zone, where no surge node may be."""
         how, nodes = self._plan.replacement, self._world.initial.cluster.nodes
         if how is None or not how.surge:
             return
@@ -556,7 +609,10 @@ def _loss(losing: Sequence[WorkloadReadiness]) -> str:
     """Describe the loss of Ready pods, such as "Deployment prod/web would stay down"."""
     first = losing[0]
     if len(losing) > 1:
-        return f"{first.workload} and {format_count(len(losing) - 1, 'other workload')} would lose Ready pods"
+        return (
+            f"{first.workload} and {format_count(len(losing) - 1, 'other workload')} "
+            "would lose Ready pods"
+        )
     if first.kind == "Pod":
         return f"pod {first.workload.removeprefix('Pod ')} would be gone for good"
     if not first.after:

@@ -131,7 +131,7 @@ class CapacityProof:
     def _keeps_capacity(
         self, name: str, pods: Sequence[PodView], rivals: Sequence[_CompetingPod]
     ) -> bool:
-        """Return whether `pods` can be replaced on node `name` without another pod taking their room.
+        """Return whether `pods` can be replaced on node `name` with no other pod taking their room.
 
         Each replacement must fit that node. No competing pod in `rivals` may be able to preempt
         there, or fit there even after all of `pods` have left.

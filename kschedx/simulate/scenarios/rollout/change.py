@@ -26,12 +26,12 @@ _UNFINISHED: Final = ("ReplicaSetUpdated", "ProgressDeadlineExceeded")
 def rollables(snapshot: Snapshot, namespace: str | None = None) -> list[Rollable]:
     """Return all workloads that can be rolled out, ordered by kind."""
     items = (item for kind in ROLLED_OUT for item in snapshot.all(kind).values())
-    own = (item for item in items if not is_part_of_workload(item))
-    return [item for item in own if namespace in (None, item.namespace)]
+    top_level = (item for item in items if not is_part_of_workload(item))
+    return [item for item in top_level if namespace in (None, item.namespace)]
 
 
 def default_change(item: Rollable, snapshot: Snapshot) -> Rollable:
-    """Return what to simulate if no change is asked for: the rollout under way, or else a restart."""
+    """Return what to simulate without a requested change: the current rollout, or a restart."""
     return item if is_under_way(item, snapshot) else with_restart_annotation(item)
 
 
@@ -42,15 +42,21 @@ def is_under_way(item: Rollable, snapshot: Snapshot) -> bool:
     if item.paused or item.partition or not item.replaces_pods:
         return False
     for member in item.members:
-        own = snapshot.get(StatefulSet, f"{item.namespace}/{member.name}")
-        if own and not own.partition and (revision := own.status.update_revision):
-            found = {pod.labels.get(REVISION_LABEL, revision) for pod in pods_of(snapshot, own)}
+        stateful_set = snapshot.get(StatefulSet, f"{item.namespace}/{member.name}")
+        if (
+            stateful_set
+            and not stateful_set.partition
+            and (revision := stateful_set.status.update_revision)
+        ):
+            found = {
+                pod.labels.get(REVISION_LABEL, revision) for pod in pods_of(snapshot, stateful_set)
+            }
             if found - {revision}:
                 return True
     if revisions_of(item, snapshot)[1:] and outdated(item, pods_of(snapshot, item), snapshot):
         return True
     if item.uses_replica_sets:  # its count of updated pods is also low while it scales up
-        return any(own.reason in _UNFINISHED for own in item.conditions)
+        return any(condition.reason in _UNFINISHED for condition in item.conditions)
     return item.is_rolling_out
 
 
@@ -95,7 +101,7 @@ def _with_container(
 
 def with_image(item: Rollable, container: str, image: str) -> Rollable:
     """Return the workload with a new image. Raises KschedxError if the container does not exist."""
-    return _with_container(item, container, lambda own: replace(own, image=image))
+    return _with_container(item, container, lambda current: replace(current, image=image))
 
 
 def with_requests(item: Rollable, container: str, requests: Mapping[str, str]) -> Rollable:
@@ -104,9 +110,9 @@ def with_requests(item: Rollable, container: str, requests: Mapping[str, str]) -
     Raises KschedxError if the container does not exist.
     """
 
-    def change(own: Container) -> Container:
-        merged = {**own.resources.requests, **requests}
-        return replace(own, resources=replace(own.resources, requests=merged))
+    def change(current: Container) -> Container:
+        merged = {**current.resources.requests, **requests}
+        return replace(current, resources=replace(current.resources, requests=merged))
 
     return _with_container(item, container, change)
 

@@ -70,7 +70,7 @@ _MAX_SCALE_DOWN_REPLAYS: Final = 5
 Those that remove fewer and smaller pods are tried first.
 """
 MAX_LOOKS_FOR_SEARCH: Final = 5_000_000
-"""The work limit for all simulated rollouts of one search for fixes, in checks of a pod on a node."""
+"""The work limit for the rollouts of one search for fixes, in checks of a pod on a node."""
 _MAX_NEW_NODES: Final = 200
 
 
@@ -237,7 +237,10 @@ class RolloutFixProblem(FixProblem[Trial]):
         yield from budget_warning(run.broken_budgets, namespace)
         if run.displaced and not set(run.displaced) <= set(self.stuck.run.displaced):
             count = len(run.displaced)
-            yield f"In the end, {format_count(count, 'other pod')} {agree(count, 'is', 'are')} Pending."
+            yield (
+                f"In the end, {format_count(count, 'other pod')} "
+                f"{agree(count, 'is', 'are')} Pending."
+            )
 
     def _hopes(self) -> Iterator[str]:
         """Yield a reminder if a fix works only if pods recover that are not Ready now."""
@@ -534,10 +537,10 @@ class RolloutFixProblem(FixProblem[Trial]):
 def _one_step_less(edits: Edits) -> Iterator[Edits]:
     """Yield the edits without one of them, or with one pod fewer held."""
     for edit in edits if edits[1:] else ():
-        yield tuple(own for own in edits if own is not edit)
+        yield tuple(other for other in edits if other is not edit)
     if isinstance(hold := edits[0], HoldPods) and hold.pods[1:]:
         for pod in hold.pods:
-            yield (replace(hold, pods=tuple(own for own in hold.pods if own != pod)),)
+            yield (replace(hold, pods=tuple(other for other in hold.pods if other != pod)),)
 
 
 def strategies_without_surge(item: Rollable) -> Iterator[SetStrategy]:

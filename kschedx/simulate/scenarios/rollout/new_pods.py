@@ -109,8 +109,8 @@ def search_blocking_pod(
     is the result of the rollout without new pods. That result is returned if no new pod blocks the
     rollout.
     """
-    own = simulated.world.store.with_replica_sets(simulated.owner)
-    extra = {owner: pod for owner, pod in extra.items() if owner not in own}
+    owners = simulated.world.store.with_replica_sets(simulated.owner)
+    extra = {owner: pod for owner, pod in extra.items() if owner not in owners}
     harmful, complete = _HarmfulPodSearch(simulated).search(extra) if extra else ([], True)
     complete = complete and len(harmful) <= MAX_SIMULATED_CASES
     runs = 0

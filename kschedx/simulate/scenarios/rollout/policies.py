@@ -66,7 +66,7 @@ def _reservation_key(live: LivePod) -> str:
 
 
 def compare_policies(stuck: StuckRollout, outcome: RolloutOutcome) -> tuple[PolicyOutcome, ...]:
-    """Return the rollout's outcome under the real scheduler, which is `outcome`, and each policy."""
+    """Return the rollout's outcome under the real scheduler, `outcome`, and under each policy."""
     compared = [PolicyOutcome("today", outcome, stuck.run.ending)]
     for policy in (Hold(), Reserve()):
         if stuck.item.has_ordinals and not (stuck.item.members or stuck.item.name_label):

@@ -107,7 +107,7 @@ class Undo(Record):
     helps: bool
     message: str
     needs_deletion: Hidden[bool] = False
-    """Whether the controller still waits for the stuck pod after a rollback, until it is deleted."""
+    """Whether the controller waits for the stuck pod after a rollback, until it is deleted."""
     target: Hidden[str] = ""
     """The revision that it returns to, such as "revision 2", if the rollout is under way."""
     abort: Hidden[str] = ""
@@ -149,9 +149,12 @@ class RolloutRun(Record):
     ready: WorkloadReadiness | None = None
     """The number of the workload's Ready pods before the rollout, at its lowest and at the end."""
     unchanged: Hidden[int] = 0
-    """Number of pods to which the change does not apply. They count as updated, but are no steps."""
+    """Number of pods to which the change does not apply.
+
+    They count as updated, but are no steps.
+    """
     strategy_step: StrategyStep | None = None
-    """The step that an Argo Rollout has reached, and the peak that it needs; null for other kinds."""
+    """The step that an Argo Rollout has reached, and its peak need; null for other kinds."""
     refusals: Hidden[tuple[CreationRefusal, ...]] = ()
     """The reasons why the API server refuses the next pod or ReplicaSet of a stuck rollout."""
 

@@ -68,7 +68,7 @@ class Rollout(Record):
     deletes_old_pods: bool = False
     """Whether the old pods of a changed OnDelete workload are deleted one by one."""
     through_abort: bool = False
-    """Whether to go on when the controller aborts the last version, instead of ending just before."""
+    """Whether to go on if the controller aborts the last version, instead of ending just before."""
     keeps_waiting: bool = False
     """Whether the controller's `outside_wait` lasts, instead of ending at once."""
     until: Callable[[World], bool] | None = None
@@ -272,7 +272,8 @@ class SimulatedRollout(Record, dict=True):
     def with_lasting_wait(self) -> SimulatedRollout:
         """Return the run in which the controller's `outside_wait` lasts, if that holds the rollout.
 
-        A run that fails even without the wait is returned as it is, so that no wait hides a finding.
+        A run that fails even without the wait is returned as it is, so that no wait hides a
+        finding.
         """
         if not self.succeeds or self.world.not_checked or not self.controller.outside_wait():
             return self
@@ -308,8 +309,11 @@ class SimulatedRollout(Record, dict=True):
         """The refusals that hold the rollout up. An old ReplicaSet may lack pods without harm."""
         store, reasons = self.world.store, self.world.blocked.reasons
         for owner in sorted(reasons.keys() & store.with_replica_sets(self.owner)):
-            own = store.workloads[owner]
-            is_old = isinstance(own, ReplicaSet) and own.template.spec != self.item.template.spec
+            workload = store.workloads[owner]
+            is_old = (
+                isinstance(workload, ReplicaSet)
+                and workload.template.spec != self.item.template.spec
+            )
             if not is_old or isinstance(reasons[owner], QuotaRefusal):
                 yield reasons[owner]
 
@@ -320,18 +324,18 @@ class SimulatedRollout(Record, dict=True):
     def unstopped_obstacles(self) -> list[LivePod]:
         """Return the pods that never stop and are the workload's own, or hold what it waits for."""
         world, live = self.world, self.stuck_pod
-        stuck = [own for _, own in sorted(world.store.pods.items()) if own.stuck]
-        holders = {own.key for own in self.not_ready}
-        if any(isinstance(own, QuotaRefusal) for own in self.refusals):
-            holders |= {own.key for own in stuck if own.pod.namespace == self.owner.namespace}
+        stuck = [pod for _, pod in sorted(world.store.pods.items()) if pod.stuck]
+        holders = {pod.key for pod in self.not_ready}
+        if any(isinstance(refusal, QuotaRefusal) for refusal in self.refusals):
+            holders |= {pod.key for pod in stuck if pod.pod.namespace == self.owner.namespace}
         if live is not None and stuck:
             holders |= {key for volume in self.blocking_volumes(live) for key in volume.pods}
             rules = None if live.node else world.scheduler.rules_if_tried(live.view, world.cluster)
-            for name in {own.node for own in stuck} & world.cluster.nodes.keys() if rules else ():
-                there = tuple(own.view for own in stuck if own.node == name and not own.terminal)
+            for name in {pod.node for pod in stuck} & world.cluster.nodes.keys() if rules else ():
+                there = tuple(pod.view for pod in stuck if pod.node == name and not pod.terminal)
                 if rules and rules.fits(world.cluster.nodes[name], removed=there):
                     holders |= {view.key for view in there}
-        return [own for own in stuck if own.key in holders]
+        return [pod for pod in stuck if pod.key in holders]
 
     @cached_property
     def missed_deadline(self) -> MissedDeadline | None:

@@ -105,7 +105,7 @@ class RolloutTeller:
     def _name(self, key: str) -> str:
         return relative_name(key, self._namespace)
 
-    def _own(self, live: LivePod) -> str:
+    def _rollout_pod(self, live: LivePod) -> str:
         """Return what to call a pod of the workload in messages, such as "db-0" or "the new pod".
 
         Generated pod names mean nothing to the reader, so they are avoided.
@@ -131,7 +131,7 @@ class RolloutTeller:
 
     def _subject(self, live: LivePod) -> str:
         """Name a pod at the start of a sentence, such as "Pod db-0" or "The new pod"."""
-        name = self._own(live)
+        name = self._rollout_pod(live)
         return f"Pod {name}" if name == live.pod.name else f"{name[0].upper()}{name[1:]}"
 
     # Outcomes
@@ -151,9 +151,9 @@ class RolloutTeller:
         A rollout stops on purpose at a partition, for example, or when it is paused.
         """
         run, events = self._run, self._events
-        own = [event for event in events if event.workload == self._rollout.owner]
-        started = sum(event.code == "ready" for event in own)
-        stopped = sum(event.code == "deleted" and bool(event.node) for event in own)
+        of_rollout = [event for event in events if event.workload == self._rollout.owner]
+        started = sum(event.code == "ready" for event in of_rollout)
+        stopped = sum(event.code == "deleted" and bool(event.node) for event in of_rollout)
         if run.outcome is RolloutOutcome.HELD:
             stay = f"{format_count(run.old, 'pod')} {agree(run.old, 'keeps', 'keep')}"
             if wait := self._rollout.lasting_wait:
@@ -161,13 +161,16 @@ class RolloutTeller:
                     run.reason, (f"The new pods fit, so the rollout can go on once {wait.until}.",)
                 )
             return Story(run.reason, (f"That is on purpose. {stay} the old revision.",))
-        if in_place := sum(event.code == "updated-in-place" for event in own):
+        if in_place := sum(event.code == "updated-in-place" for event in of_rollout):
             text = f"It updates {format_count(in_place, 'pod')} in place, which needs no room."
             if stopped:
                 text = f"It updates {format_count(in_place, 'pod')} in place, and stops {stopped}."
             text += " A change of more than images, labels and annotations would not be in place."
         elif started and stopped:
-            text = f"It stops {format_count(stopped, 'old pod')}, and {started} new {agree(started, 'one becomes', 'ones become')} Ready."
+            text = (
+                f"It stops {format_count(stopped, 'old pod')}, "
+                f"and {started} new {agree(started, 'one becomes', 'ones become')} Ready."
+            )
         elif started:
             text = (
                 f"{format_count(started, 'new pod')} {agree(started, 'becomes', 'become')} Ready."
@@ -179,7 +182,7 @@ class RolloutTeller:
         else:
             text = "No running pod has to be replaced."
         method = filter(None, [self._rollout.controller.method()])
-        return Story(self._worst_damage(), (*method, text, *self._delays(own)))
+        return Story(self._worst_damage(), (*method, text, *self._delays(of_rollout)))
 
     def _worst_damage(self) -> str:
         if self._run.has_downtime:
@@ -190,15 +193,18 @@ class RolloutTeller:
             return f"leave {format_count(len(self._run.displaced), 'other pod')} Pending"
         return ""
 
-    def _delays(self, own: list[SimulationEvent]) -> Iterator[str]:
-        codes = {event.code for event in own}
+    def _delays(self, events: list[SimulationEvent]) -> Iterator[str]:
+        codes = {event.code for event in events}
         if codes & {"quota", "backoff"}:
-            yield "A full ResourceQuota delays new pods, because their controller waits longer after each refusal."
+            yield (
+                "A full ResourceQuota delays new pods, "
+                "because their controller waits longer after each refusal."
+            )
         elif "volume-in-use" in codes:
             yield "A new pod has to wait until its volume is detached from another node."
 
     def _no_recovery(self) -> Story:
-        """Return the summary of a rollout that completes only if pods recover which are not Ready."""
+        """Return the summary of a rollout that completes only if its unready pods recover."""
         pods, initial = self._rollout.doubted_pods, self._world.initial
         first = min(pods, key=lambda live: live.key in initial.unready.young)
         who = agree(len(pods), f"pod {first.pod.name} is", f"{len(pods)} of its pods are")
@@ -221,7 +227,7 @@ class RolloutTeller:
             return Story("a pod is missing", ("Its controller does not create the next pod.",))
         if not live.node:
             return self._taken(live, self._holders[0]) if self._holders else self._pending(live)
-        name = self._own(live)
+        name = self._rollout_pod(live)
         if live.terminating:
             return Story(
                 f"{name} is never removed",
@@ -233,14 +239,29 @@ class RolloutTeller:
                 return Story(why, (f"{fails}.", self._wait()))
             return Story(f"{name} cannot start", (f"{fails}: {why}.", self._wait()))
         for volume in self._rollout.blocking_volumes(live):
-            own = {each.key for each in self._rollout.old}.issuperset(volume.pods) and volume.pods
-            user = "the old pod" if own else few_names([self._other(key) for key in volume.pods])
-            uses = f", where {user} {agree(1 if own else len(volume.pods), 'uses', 'use')} it"
+            is_held_by_old_pods = {each.key for each in self._rollout.old}.issuperset(
+                volume.pods
+            ) and volume.pods
+            user = (
+                "the old pod"
+                if is_held_by_old_pods
+                else few_names([self._other(key) for key in volume.pods])
+            )
+            uses = (
+                f", where {user} "
+                f"{agree(1 if is_held_by_old_pods else len(volume.pods), 'uses', 'use')} it"
+            )
             return Story(
                 f"{name} cannot get its volume",
                 (
-                    f"The volume of claim {self._name(volume.claim)} can be attached to only one node at a time.",
-                    f"It stays on {volume.node}{uses if user else ''}, while {name} is on {live.node}.",
+                    (
+                        f"The volume of claim {self._name(volume.claim)} can be "
+                        "attached to only one node at a time."
+                    ),
+                    (
+                        f"It stays on {volume.node}{uses if user else ''}, "
+                        f"while {name} is on {live.node}."
+                    ),
                     self._wait(),
                 ),
             )
@@ -271,7 +292,7 @@ class RolloutTeller:
         return f"The rollout waits for it forever, and keeps {pods}."
 
     def _pending(self, live: LivePod) -> Story:
-        evidence, name = story.evidence_of(self._world, live), self._own(live)
+        evidence, name = story.evidence_of(self._world, live), self._rollout_pod(live)
         stays = f"{self._subject(live)} stays Pending"
         if evidence.attempt.winners:
             why = f"{stays} although it fits a node, because nothing makes the scheduler retry it."
@@ -312,7 +333,7 @@ class RolloutTeller:
 
         The cause is that another pod, `thief`, takes the capacity that an old pod has freed.
         """
-        other, new = self._other(thief.pod), self._own(live)
+        other, new = self._other(thief.pod), self._rollout_pod(live)
         old = live.pod.name if self._rollout.item.has_ordinals else "an old pod"
         if self._rollout.item.has_ordinals and (stop := self._last_stop(thief)) is not None:
             old = stop.pod.pod.name
@@ -322,7 +343,10 @@ class RolloutTeller:
                 f"{other} could take its place",
                 (
                     f"The cluster has no room for {other}, which would need {thief.takes}.",
-                    f"If a scale-up creates one just when {old} stops, it gets {thief.node} before {new} does.",
+                    (
+                        f"If a scale-up creates one just when {old} stops, "
+                        f"it gets {thief.node} before {new} does."
+                    ),
                     ending,
                 ),
             )
@@ -352,8 +376,8 @@ class RolloutTeller:
         for event in self._events:
             if event.code == "bound" and event.pod.key == thief.pod:
                 break
-            own = event.workload == self._rollout.owner
-            if event.code == "stopped" and own and event.node == thief.node:
+            is_of_rollout = event.workload == self._rollout.owner
+            if event.code == "stopped" and is_of_rollout and event.node == thief.node:
                 last = event
         return last
 
@@ -372,7 +396,10 @@ class RolloutTeller:
             and not self._holders
             and self._rollout.item.has_ordinals
         ):
-            yield f"{rollback} alone would not help: {live.pod.name} is not replaced until you delete it."
+            yield (
+                f"{rollback} alone would not help: "
+                f"{live.pod.name} is not replaced until you delete it."
+            )
         else:
             yield f"{rollback} would not help."
 
@@ -391,7 +418,10 @@ class RolloutTeller:
         if ready is not None and left:
             where = "" if outcome.finding else "In the simulation, "
             where = "In that case, " if self._rollout.doubted_pods or self._new_pod else where
-            yield f"{where}{name} is left with {ready.after} of {format_count(ready.before, 'Ready pod')}."
+            yield (
+                f"{where}{name} is left with {ready.after} of "
+                f"{format_count(ready.before, 'Ready pod')}."
+            )
         if ready is not None and (not left or ready.lowest < ready.after):
             yield from self._dip(name)
         yield from filter(None, [self._rollout.controller.warning])
@@ -407,7 +437,10 @@ class RolloutTeller:
         yield from story.autoscaler_sentences(self._world, pending)
         if self._rollout.complete and (missed := self._rollout.missed_deadline) is not None:
             deadline = format_duration(missed.deadline_seconds)
-            yield f"It misses its progress deadline of {deadline}, so kubectl rollout status fails before it completes."
+            yield (
+                f"It misses its progress deadline of {deadline}, "
+                "so kubectl rollout status fails before it completes."
+            )
 
     def _dip(self, name: str) -> Iterator[str]:
         ready = self._run.ready
@@ -447,19 +480,19 @@ class RolloutTeller:
 
         Return "" for an event that the timeline leaves out.
         """
-        live, own = event.pod, event.workload == self._rollout.owner
+        live, is_of_rollout = event.pod, event.workload == self._rollout.owner
         old = live.pod.name if self._rollout.item.has_ordinals else "an old pod"
         match event.code:
-            case "deleted" if own and event.node:
+            case "deleted" if is_of_rollout and event.node:
                 return f"{old} is deleted on {event.node}"
-            case "stopped" if own:
+            case "stopped" if is_of_rollout:
                 requests = live.view.requests
                 frees = f" and frees {format_requests(requests)}" if any(requests.values()) else ""
                 return f"{old} stops on {event.node}{frees}"
             case "bound" if any(live.key == thief.pod for thief in self._holders):
                 return f"{self._other(live.key)} takes that room"
             case "unschedulable" if is_stuck:
-                return f"{self._own(live)} stays Pending"
+                return f"{self._rollout_pod(live)} stays Pending"
         return ""
 
 

@@ -79,22 +79,22 @@ class StuckRollout(Record, dict=True):
         return stored is None or differences(stored, self.worst.item) not in ((), (RESTARTED,))
 
     def pod_for(self, edits: Edits) -> Pod:
-        """Return `pod`, or a pod of the stuck one's template if only that has what the edits change."""
+        """Return `pod`, or one of the stuck pod's template if only that has the edited field."""
         item, live = self.worst.rollout.steps[-1], self.worst.stuck_pod
         if live is None or _changes(edits, self.pod):
             return self.pod
-        own = pod_from_template(
+        new_pod = pod_from_template(
             item.for_pod(live.pod).template, item, item.name, live.pod.labels, ""
         )
-        return own if _changes(edits, own) else self.pod
+        return new_pod if _changes(edits, new_pod) else self.pod
 
     def changed_sets(self, edits: Edits) -> dict[str, Pod]:
-        """Return a pod of each set of an operator's pods that the edits change, by its controller."""
+        """Return a pod of each of an operator's sets that the edits change, by its controller."""
         item, sets = self.worst.rollout.steps[-1], dict[str, Pod]()
-        for own in item.pods if isinstance(item, NamedPods) else ():
-            pod = pod_from_template(own.template, item, item.name, {}, "")
-            if own.selected and _changes(edits, pod):
-                sets.setdefault(own.controller.name, pod)
+        for named in item.pods if isinstance(item, NamedPods) else ():
+            pod = pod_from_template(named.template, item, item.name, {}, "")
+            if named.selected and _changes(edits, pod):
+                sets.setdefault(named.controller.name, pod)
         return sets
 
     def belongs_to_workload(self, owner: Owner | None) -> bool:
@@ -210,8 +210,8 @@ def fixes_of_pending_pod(stuck: StuckRollout, *, only_corrections: bool) -> Sequ
 def _failing_pods(stuck: StuckRollout) -> list[LivePod]:
     """Return the pods of the snapshot that stop the rollout by not being Ready."""
     run = stuck.worst
-    own = run.world.initial.unready.of(run.owner)
-    return run.doubted_pods or [live for live in own if live == run.stuck_pod]
+    unready = run.world.initial.unready.of(run.owner)
+    return run.doubted_pods or [live for live in unready if live == run.stuck_pod]
 
 
 def steps_for_stuck_pod(stuck: StuckRollout) -> Iterator[ManualStep]:

@@ -1,4 +1,4 @@
-"""Random cases from all families in turn: `python -m tests.judges.karpenter.generate SEED COUNT`."""
+"""Random cases of all families: `python -m tests.judges.karpenter.generate SEED COUNT`."""
 
 import json
 import sys

@@ -1,4 +1,4 @@
-"""What DaemonSets take of every new node, their host ports, and pods that just fit or just don't."""
+"""What DaemonSets take of every new node, their host ports, and pods that barely fit or not."""
 
 import copy
 

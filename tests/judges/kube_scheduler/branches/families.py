@@ -1,4 +1,4 @@
-"""Families of clusters: each dwells on the branches of a few plugins, and has a little of the rest."""
+"""Families of clusters: each covers the branches of a few plugins, and has a little of the rest."""
 
 from typing import Final
 

@@ -33,7 +33,8 @@ PRIORITIES: Final = {
     "system-node-critical": 2_000_001_000,
 }
 CPU: Final = ("100m", "0.25", "500m", "50m", "1e0", "1500m", "0", "1m")
-# As the API server writes them: given "0.3Gi", a scheduler of 1.35 counts a pod's overhead anew each time.
+# As the API server writes them: given "0.3Gi", a scheduler of 1.35 counts a pod's overhead anew
+# each time.
 MEMORY: Final = ("64Mi", "200M", "1Gi", "322122547200m", "2e8", "128974848", "0", "1500m")
 ADMITTED: Final = tuple(
     {

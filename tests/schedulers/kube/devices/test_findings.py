@@ -103,8 +103,8 @@ CASES: dict[str, tuple[int, list[Object], str]] = {
             used("half"),
             claim(request()),
         ],
-        "2 devices: 1 in use by ml/old; 1 needing 60Gi memory of card, which has 40Gi of 80Gi left, "
-        "the rest in use by claim ml/held",
+        "2 devices: 1 in use by ml/old; 1 needing 60Gi memory of card, "
+        "which has 40Gi of 80Gi left, the rest in use by claim ml/held",
     ),
     "partitions in 1.35": (
         35,
@@ -118,8 +118,8 @@ CASES: dict[str, tuple[int, list[Object], str]] = {
     "a DeviceTaintRule": (
         37,
         [published(gpu()), MAINTENANCE, claim(request())],
-        "1 device, with taint closed:NoSchedule of DeviceTaintRule maintenance, which the request does "
-        "not tolerate",
+        "1 device, with taint closed:NoSchedule of DeviceTaintRule maintenance, "
+        "which the request does not tolerate",
     ),
     "no two of one kind": (
         36,

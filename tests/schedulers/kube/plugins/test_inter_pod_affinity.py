@@ -396,7 +396,10 @@ BROKEN: dict[str, tuple[dict[str, Any], str]] = {
     ),
     "a key without a name": (
         required(NEAR, term(None, labelSelector=selected("Exists", ""))),
-        f'requiredAffinityTerms: key: Invalid value: "": name part must be non-empty; name part {NAME_RULE}',
+        (
+            'requiredAffinityTerms: key: Invalid value: "": '
+            f"name part must be non-empty; name part {NAME_RULE}"
+        ),
     ),
 }
 

@@ -199,7 +199,10 @@ ERRORS = {
     ),
     "an unmanaged azure disk": (
         inline("azureDisk", diskURI="/d", kind="Dedicated"),
-        "converting volume(v) from inline to csi: kind(Dedicated) is not supported in csi migration",
+        (
+            "converting volume(v) from inline to csi: "
+            "kind(Dedicated) is not supported in csi migration"
+        ),
     ),
     "an ephemeral volume's claim that is not its pod's": (
         pod(spec={"volumes": [ephemeral()]}),

@@ -110,13 +110,13 @@ def spread_constraints(
     A pod without any constraints of its own gets the defaults. Raises SelectorError for an invalid
     selector.
     """
-    own = pod.pod.spec.topology_spread_constraints
+    stated = pod.pod.spec.topology_spread_constraints
     constraints = [
         _parse_constraint(constraint, pod.labels, release)
-        for constraint in own or defaults
+        for constraint in stated or defaults
         if constraint.when_unsatisfiable == action
     ]
-    if constraints and not own:
+    if constraints and not stated:
         selector = _default_selector(pod, snapshot)
         if selector.empty:
             return ()

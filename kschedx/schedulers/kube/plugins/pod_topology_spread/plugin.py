@@ -374,8 +374,8 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         if not constraints:
             return None
         # With the system's defaults, a node without a zone is still spread by its host name.
-        own = bool(pod.pod.spec.topology_spread_constraints)
-        all_keys = own or self.defaults is not SYSTEM_DEFAULTS
+        has_constraints = bool(pod.pod.spec.topology_spread_constraints)
+        all_keys = has_constraints or self.defaults is not SYSTEM_DEFAULTS
         return SpreadScores.of(pod, constraints, cluster, nodes, all_keys=all_keys)
 
     def score(self, state: SpreadScores, node: NodeView) -> int:

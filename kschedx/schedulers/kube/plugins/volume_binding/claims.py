@@ -1,4 +1,4 @@
-"""Whether a node can access the volumes of bound claims, and which volumes waiting claims get there.
+"""Whether a node can access the volumes of bound claims, and which ones waiting claims get there.
 
 Upstream: plugins/volumebinding/binder.go (v1.35.4), checkBoundClaims, tryTranslatePVToCSI,
 FindPodVolumes, findMatchingVolumes, checkVolumeProvisions, hasEnoughCapacity;
@@ -78,15 +78,15 @@ class BoundVolume(Record):
 
     @classmethod
     def of(cls, volume: PersistentVolume) -> Self:
-        own = affinity_of(volume)
+        terms = affinity_of(volume)
         plugin = plugin_of(volume.spec)
         if plugin is None:
-            return cls(own)
+            return cls(terms)
         try:
             handle_of(volume.spec, volume.labels)
         except TranslationError as error:
-            return cls(own, plugin, error=f"could not translate pv: {error}")
-        return cls(own, plugin, parse_terms(driver_affinity(volume, plugin)))
+            return cls(terms, plugin, error=f"could not translate pv: {error}")
+        return cls(terms, plugin, parse_terms(driver_affinity(volume, plugin)))
 
 
 class BoundClaim(Record):
@@ -170,8 +170,8 @@ class BoundClaims(Record):
             return False
         if self.nodes is not None:
             return migrated_on(volume.plugin, self.nodes.get(node.name), self.release)
-        own = reaches(volume.terms, node.labels)
-        relevant = volume.error or own is not reaches(volume.migrated_terms, node.labels)
+        is_reached = reaches(volume.terms, node.labels)
+        relevant = volume.error or is_reached is not reaches(volume.migrated_terms, node.labels)
         return None if relevant else False
 
 

@@ -107,21 +107,21 @@ class Operators:
         return bool(names.difference(SCRATCH_VOLUMES.get(top.group, ()) if top else ()))
 
     def sparing(self, live: LivePod) -> Managed | None:
-        """Return the storage cluster that is built to do without this pod while its node is drained."""
+        """Return the storage cluster that can do without this pod while its node is drained."""
         managed = self.managed_of(live)
         if managed is None or (swap := managed.rules.domains) is None:
             return None
         # The budgets of the start count, as the operator lifts one during the drain.
         budgets = self._world.initial.snapshot.all(PodDisruptionBudget)
-        own = {key for key, budget in budgets.items() if managed.writes(budget)}
-        guarded = own.intersection(self._world.initial.budgets.of(live.pod))
+        written = {key for key, budget in budgets.items() if managed.writes(budget)}
+        guarded = written.intersection(self._world.initial.budgets.of(live.pod))
         return managed if guarded or live.pod.labels.get("app") in swap.node_agents else None
 
     def budgets_of(self, managed: Managed) -> list[PodDisruptionBudget]:
         return list(filter(managed.writes, self._world.snapshot.all(PodDisruptionBudget).values()))
 
     def writer_of(self, key: str) -> Managed | None:
-        """Return the known custom resource whose operator writes the budget `key`, if there is one."""
+        """Return the known custom resource whose operator writes the budget `key`, if any."""
         budget = self._budget(key)
         reaction = self._reaction_of(key)
         for each in self._managed:
@@ -185,12 +185,15 @@ class Operators:
             return f"{budget} belongs to {owner}, whose operator is not simulated. {when}".strip()
         if mover := self.mover_of(key):
             return f"The operator may move the pod itself, because {mover} is running."
-        own = self.managed_of(blocked) if self._world.snapshot.redacted else None
-        if own is not None and (own.rules.switchover or own.rules.domains):
+        of_blocked = self.managed_of(blocked) if self._world.snapshot.redacted else None
+        if of_blocked is not None and (of_blocked.rules.switchover or of_blocked.rules.domains):
             # Earlier releases redacted the labels by which the budgets are recognized.
-            keys = (key, *map(key_of, self.budgets_of(own)))
+            keys = (key, *map(key_of, self.budgets_of(of_blocked)))
             if not any(map(self.governs, keys)):
-                return f"{own.rules.operator} may let the pod go, but redaction hides the labels that decide."
+                return (
+                    f"{of_blocked.rules.operator} may let the pod go, "
+                    "but redaction hides the labels that decide."
+                )
         obstacle = self.obstacle(key, blocked)
         return "" if obstacle is None else obstacle.may_end
 
@@ -202,7 +205,7 @@ class Operators:
 
     def _reaction_of(self, key: str) -> Reaction | None:
         budget = self._budget(key)
-        own = [
+        governing = [
             each
             for each in self._reactions
             if each.resource.namespace == budget.namespace and each.governs(budget)
@@ -210,7 +213,7 @@ class Operators:
         # A namespace can have several databases, each with a budget for its primary.
         covers = (
             each
-            for each in own
+            for each in governing
             if each.rules.switchover is None
             or any(key in self._world.budgets.of(live.pod) for live in each.pods())
         )

@@ -67,7 +67,10 @@ def first_down(pods: Iterable[LivePod]) -> LivePod | None:
 
 
 def lifted(budget: PodDisruptionBudget) -> PodDisruptionBudget:
-    """Return the budget without a selector. It then covers no pod, but reports can still name it."""
+    """Return the budget without a selector.
+
+    It then covers no pod, but reports can still name it.
+    """
     return replace(budget, spec=replace(budget.spec, selector=None))
 
 
@@ -150,7 +153,10 @@ class SwitchoverReaction(Reaction):
             return Obstacle(
                 cause,
                 f"All replicas of {self.resource} are on cordoned nodes too.",
-                advice=f"Once the replica {ready[0].key} and its volume fit a node that is not cordoned, delete it so that it moves there.",
+                advice=(
+                    f"Once the replica {ready[0].key} and its volume fit a node that is not "
+                    "cordoned, delete it so that it moves there."
+                ),
             )
         if waits and any(live.node == blocked.node for live in ready):
             return Obstacle(cause, f"It waits until no replica is on {blocked.node}.")
@@ -218,7 +224,9 @@ class HealthReaction(Reaction):
         self._count = len(pods)
         spec = self._budget.spec
         limit, tests = spec.min_available, spec.selector.match_expressions if spec.selector else ()
-        by_role = spec.max_unavailable == 0 and any(own.key == self._row.set_label for own in tests)
+        by_role = spec.max_unavailable == 0 and any(
+            requirement.key == self._row.set_label for requirement in tests
+        )
         self._is_default = by_role or limit in (self._count, self._count - 1)
         """Whether the budget has the operator's own numbers, and not those of the user."""
         closed = limit == self._count
@@ -262,9 +270,15 @@ class HealthReaction(Reaction):
         if self._unhealthy and self._health == healthy:
             return Obstacle(
                 "allows no eviction",
-                f"It needs all pods of {self.resource}, although they are Ready and the health is {healthy}.",
+                (
+                    f"It needs all pods of {self.resource}, "
+                    f"although they are Ready and the health is {healthy}."
+                ),
                 may_end=f"{operator} may not have updated the budget yet.",
-                advice=f"Look at the budget again in a moment. If it is the same, check whether {self.resource} defines it.",
+                advice=(
+                    "Look at the budget again in a moment. "
+                    f"If it is the same, check whether {self.resource} defines it."
+                ),
             )
         if self._unhealthy:
             inferred = f"{operator} allows no eviction, so it is probably not {healthy}"
@@ -300,7 +314,10 @@ class FreezeReaction(Reaction):
             "waits until a critical operation ends",
             f"The pod has the label {label}, as during a bootstrap or a major upgrade.",
             may_end="The pod can leave once that label is removed.",
-            advice=f"Wait until the pods of {self.resource} lose the label {label}. If it was set by hand, remove it when the work is done.",
+            advice=(
+                f"Wait until the pods of {self.resource} lose the label {label}. "
+                "If it was set by hand, remove it when the work is done."
+            ),
             deselects=True,
         )
 
@@ -310,8 +327,8 @@ class DomainReaction(Reaction):
 
     So only one failure domain goes down at a time.
     Upstream: Rook pkg/operator/ceph/disruption/clusterdisruption/osd.go reconcilePDBsForOSDs.
-    Differences: the data is healthy again as soon as all pods are Ready. The failure domain is that of
-    the blocking budgets in the snapshot, or else the smallest that the pods' labels name.
+    Differences: the data is healthy again as soon as all pods are Ready. The failure domain is that
+    of the blocking budgets in the snapshot, or else the smallest that the pods' labels name.
     """
 
     def __init__(self, simulation: Simulation, resource: Owner, rules: BudgetRules) -> None:
@@ -326,9 +343,11 @@ class DomainReaction(Reaction):
             if (owner := store.workload_of(live)) is not None
         }
         """The pod labels of each workload that the budgets cover. Each has one pod."""
-        own = [b for b in self.world.snapshot.all(PodDisruptionBudget).values() if self.governs(b)]
-        self._blocking = [each for each in own if each.name != row.budget]
-        self._default = next((each for each in own if each.name == row.budget), None)
+        governed = [
+            b for b in self.world.snapshot.all(PodDisruptionBudget).values() if self.governs(b)
+        ]
+        self._blocking = [each for each in governed if each.name != row.budget]
+        self._default = next((each for each in governed if each.name == row.budget), None)
         selected = {
             key
             for each in self._blocking
@@ -341,14 +360,14 @@ class DomainReaction(Reaction):
         """The workloads that were down, and so without data, while the default budget applied."""
         self._healing = bool(self._blocking) and not self._down()
         """Whether the operator waits for its data to heal, which the snapshot does not show."""
-        self._is_managed = bool(own and self._type) and not self._healing
+        self._is_managed = bool(governed and self._type) and not self._healing
 
     def governs(self, budget: PodDisruptionBudget) -> bool:
         labels = (budget.spec.selector or LabelSelector()).match_labels
         named = f"{budget.name}-".startswith(f"{self._row.budget}-")
         by_domain = any(key.startswith(self._row.prefix) for key in labels)
-        own = named or (by_domain and self.world.snapshot.redacted)
-        return own and budget.namespace == self.resource.namespace
+        is_governed = named or (by_domain and self.world.snapshot.redacted)
+        return is_governed and budget.namespace == self.resource.namespace
 
     def _down(self) -> list[Owner]:
         pods = self.world.store.pods_of_workload
@@ -379,7 +398,10 @@ class DomainReaction(Reaction):
             ]
             changed = [lifted(default), *self._blocking]
             if live := self._awaited():
-                swaps = f"{self.rules.operator} lifts budget {row.budget} for {self._type} {domain}, and blocks the other failure domains meanwhile"
+                swaps = (
+                    f"{self.rules.operator} lifts budget {row.budget} for {self._type} {domain}, "
+                    "and blocks the other failure domains meanwhile"
+                )
                 self.world.record("operator", live, sentence=swaps)
         self.disruption.rewrite(self.resource.namespace, changed)
         return True
