@@ -13,7 +13,9 @@ ROOT = Path(__file__).parents[1]
 PACKAGE = ROOT / "kschedx"
 PAGES = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]
 README = (ROOT / "README.md").read_text()
-LINK = re.compile(r"\]\((?!https?:)([^)#]+)(?:#([^)]+))?\)")
+LINK = re.compile(r"\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)")
+NOT_IN_THE_MANUAL = {"accuracy.md", "architecture.md", "benchmarks.md", "causes.md"}
+MAX_MANUAL_WORDS = 20_000
 
 
 @pytest.mark.slow
@@ -47,7 +49,7 @@ def test_no_link_in_the_docs_is_dead() -> None:
     dead = []
     for page in PAGES:
         for file, heading in LINK.findall(page.read_text()):
-            target = page.parent / file
+            target = page.parent / file if file else page
             titles = re.findall(r"^#+ (.+)", target.read_text(), re.M) if heading else []
             anchors = {re.sub(r"[^\w -]", "", title.lower()).replace(" ", "-") for title in titles}
             if not target.exists() or (heading and heading not in anchors):
@@ -99,3 +101,14 @@ def test_start_page_links_to_every_page() -> None:
     files = {path.name for path in (ROOT / "docs").iterdir()} - {"README.md", "page.png"}
 
     assert [name for name in sorted(files) if f"]({name})" not in start] == []
+
+
+def test_manual_stays_within_its_number_of_words() -> None:
+    """Counts as `wc -w` does."""
+    words = {
+        page.name: len(page.read_text(encoding="utf-8").split())
+        for page in ROOT.glob("docs/*.md")
+        if page.name not in NOT_IN_THE_MANUAL
+    }
+
+    assert 0 < sum(words.values()) <= MAX_MANUAL_WORDS, words
