@@ -106,7 +106,9 @@ def _question_of(item: pytest.Item) -> tuple[bool, bool, str]:
     if vars(item.module).keys().isdisjoint(("answer_to", "read_once")):
         return False, True, ""
     name = item.callspec.params.get("name") if hasattr(item, "callspec") else None
-    question = next((own for own in (name, f"reports/{name}") if own in QUESTIONS), "")
+    question = next(
+        (candidate for candidate in (name, f"reports/{name}") if candidate in QUESTIONS), ""
+    )
     return True, not question, question
 
 

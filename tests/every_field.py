@@ -71,8 +71,8 @@ def schema() -> dict[str, Any]:
 
 def all_kinds() -> tuple[str, ...]:
     """The types of all objects that can be filled."""
-    own = (kind for kind in kinds.ALL if not (kind.custom or kind.only))
-    return (*map(_type_name, own), *NOT_READ)
+    built_in = (kind for kind in kinds.ALL if not (kind.custom or kind.only))
+    return (*map(_type_name, built_in), *NOT_READ)
 
 
 class Objects:

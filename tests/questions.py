@@ -99,7 +99,7 @@ def shared_reading() -> Iterator[None]:
 
 def read_once(sources: Sequence[str], *, complete: bool = False, **options: Any) -> Snapshot:
     """Return what `read_files` returns, without reading a fixture or an example again."""
-    is_fixed = all(own.startswith((str(FIXTURES), "example:")) for own in sources)
+    is_fixed = all(source.startswith((str(FIXTURES), "example:")) for source in sources)
     if is_fixed and "added_to" not in options:
         return _read_fixtures(tuple(sources), complete=complete)
     return read_files(sources, complete=complete, **options)

@@ -80,19 +80,19 @@ def volume(
     spec: Mapping[str, Any] | None = None,
 ) -> PersistentVolume:
     """A volume; `places` are the terms of its node affinity, `driver` makes it a CSI volume."""
-    own: dict[str, Any] = {
+    claim_spec: dict[str, Any] = {
         "accessModes": list(modes),
         "storageClassName": storage_class,
         "capacity": {"storage": size},
     }
     if driver:
-        own["csi"] = {"driver": driver, "volumeHandle": name}
+        claim_spec["csi"] = {"driver": driver, "volumeHandle": name}
     if places is not None:
         terms = [{"matchExpressions": expressions(*place)} for place in places]
-        own["nodeAffinity"] = {"required": {"nodeSelectorTerms": terms}}
+        claim_spec["nodeAffinity"] = {"required": {"nodeSelectorTerms": terms}}
     raw = {
         "metadata": {"name": name, "labels": dict(labels or {}), **(metadata or {})},
-        "spec": {**own, **(spec or {})},
+        "spec": {**claim_spec, **(spec or {})},
         "status": {"phase": phase},
     }
     return msgspec.convert(raw, PersistentVolume)

@@ -59,9 +59,9 @@ def _manifests(item: Rollable, snapshot: Snapshot, file: str) -> tuple[Manifests
     kind, named = BY_TYPE[type(item)], {"name": item.name, "namespace": item.namespace}
     # Of a file that looks like a saved snapshot, only the fields of the model are kept.
     written = snapshot.original(item) or next(
-        own
-        for own in read_value(file)["items"]
-        if own["kind"] == kind.kind and named.items() <= own["metadata"].items()
+        stored
+        for stored in read_value(file)["items"]
+        if stored["kind"] == kind.kind and named.items() <= stored["metadata"].items()
     )
     spec = copy.deepcopy(written["spec"])
     for container in spec["template"]["spec"]["containers"]:
@@ -73,7 +73,11 @@ def _manifests(item: Rollable, snapshot: Snapshot, file: str) -> tuple[Manifests
 
 def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) -> Iterator[str]:
     rollout = simulate_upgrade(snapshot, [default_change(item, snapshot)], setup, _UPGRADE)
-    doubts = (own for own in rollout.warnings if "not Ready now" in own or "refused" in own)
+    doubts = (
+        warning
+        for warning in rollout.warnings
+        if "not Ready now" in warning or "refused" in warning
+    )
     if not (rollout.outcome.stops or any(doubts) or "without any pod" in rollout.cause):
         yield "simulate-upgrade"
     ready = [pod for pod in pods_of(snapshot, item) if pod.ready and not pod.terminating]
@@ -85,7 +89,11 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
         and (node := snapshot.get(Node, ready[0].spec.node_name))
     ):
         drain = simulate_drain(snapshot, [node.name], setup, _DRAIN)
-        lost = (own.workload for own in drain.worst.workloads if own.after < own.before)
+        lost = (
+            workload.workload
+            for workload in drain.worst.workloads
+            if workload.after < workload.before
+        )
         told = " ".join((*lost, *drain.warnings))
         if drain.outcome is DrainOutcome.COMPLETES and str(Owner.of(item)) not in told:
             yield "simulate-drain"
@@ -93,7 +101,7 @@ def _silent_passes(item: Rollable, snapshot: Snapshot, setup: Setup, file: str) 
     changes = {"check of no change": base, "check of a restart": restart}
     for command, new in changes.items():
         report = check(snapshot, ManifestChange(new, base), setup, with_fixes=False)
-        if all(own.object.name != item.name for own in report.findings):
+        if all(finding.object.name != item.name for finding in report.findings):
             yield command
 
 
@@ -102,7 +110,9 @@ def test_no_command_passes_a_workload_in_silence_that_cannot_run(name: str) -> N
     written = read_once([CLUSTERS[name]], complete=True)
     setup = set_up(stated=written.version)
     snapshot = apply_server_defaults(written, setup.server)
-    failing = [own for own in rollables(snapshot) if _cannot_run(own, snapshot, setup)]
+    failing = [
+        workload for workload in rollables(snapshot) if _cannot_run(workload, snapshot, setup)
+    ]
 
     silent = [
         (str(Owner.of(item)), command)

@@ -89,11 +89,11 @@ def run_command(command, items):
         item.update(merged(item, json.loads(words[-1])))
     else:
         item.update(patched(item, json.loads(words[-1])))
-    for own in (i for i in items if i["kind"] == "Workload" and kind == "job"):
-        if own["metadata"]["ownerReferences"][0]["name"] == name:
-            own["spec"]["queueName"] = item["metadata"]["labels"]["kueue.x-k8s.io/queue-name"]
+    for workload in (i for i in items if i["kind"] == "Workload" and kind == "job"):
+        if workload["metadata"]["ownerReferences"][0]["name"] == name:
+            workload["spec"]["queueName"] = item["metadata"]["labels"]["kueue.x-k8s.io/queue-name"]
             pods = {"count": item["spec"]["parallelism"], "template": item["spec"]["template"]}
-            own["spec"]["podSets"][0].update(pods)
+            workload["spec"]["podSets"][0].update(pods)
 
 
 @pytest.mark.parametrize(

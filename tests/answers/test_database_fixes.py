@@ -14,17 +14,17 @@ INITDB, JOIN, TWO_NODE_SETS = "cloudnative-pg-a-12", "cloudnative-pg-a-13", "eck
 
 def record_of(name):
     records = read(FIXTURES / f"conformance/databases/{name.rsplit('-', 2)[0]}.jsonl.gz")
-    return next(own for own in records if own["id"] == name)
+    return next(record for record in records if record["id"] == name)
 
 
 def stuck(record, kind):
-    return [own for own in record["stuck"]["items"] if own["kind"] == kind]
+    return [item for item in record["stuck"]["items"] if item["kind"] == kind]
 
 
 @pytest.fixture
 def why(tmp_path):
     def why(record):
-        pod = next(own["name"] for own in record["after"] if not own["node"])
+        pod = next(later_pod["name"] for later_pod in record["after"] if not later_pod["node"])
         report = json.loads(answer(record, tmp_path, "why", pod, "-f", "stuck", "-o", "json"))
         return report["explanations"][0]
 
@@ -38,13 +38,13 @@ def test_only_the_job_is_deleted_if_its_cluster_is_corrected_already(why, name):
 
     fixes = why(record)["fixes"]["items"]
 
-    assert [own["command"] for own in fixes[0]["steps"]] == record["commands"][1:]
+    assert [step["command"] for step in fixes[0]["steps"]] == record["commands"][1:]
     assert "Lower" not in json.dumps(fixes)
 
 
 def test_no_command_deletes_a_claim_that_has_a_volume(why):
     record = record_of(JOIN)
-    (volume,) = (own for own in stuck(record, "PersistentVolume") if "claimRef" not in own["spec"])
+    (volume,) = (pv for pv in stuck(record, "PersistentVolume") if "claimRef" not in pv["spec"])
     claim = stuck(record, "PersistentVolumeClaim")[-1]
     claim["metadata"]["annotations"]["pv.kubernetes.io/bind-completed"] = "yes"
     claim["spec"]["volumeName"], claim["status"]["phase"] = volume["metadata"]["name"], "Bound"

@@ -21,8 +21,10 @@ def specs(items):
 def with_additions(items, main, image="app:1"):
     """Put a sidecar before the main container, and give an init container the same resources."""
     for spec in specs(items):
-        own = {**spec["containers"][0], "name": main, "image": image}
-        spec.update(containers=[SIDECAR, own], initContainers=[{**own, "name": "prepare"}])
+        container = {**spec["containers"][0], "name": main, "image": image}
+        spec.update(
+            containers=[SIDECAR, container], initContainers=[{**container, "name": "prepare"}]
+        )
     return items
 
 
@@ -139,8 +141,8 @@ def test_redaction_keeps_the_labels_of_operators(say, tmp_path):
 
     pods = [item for item in json.loads(path.read_text())["items"] if item["kind"] == "Pod"]
     labels = [each["metadata"]["labels"] for each in pods]
-    assert [own["cnpg.io/instanceRole"] for own in labels] == ["primary", "replica"]
-    assert all(own["cnpg.io/cluster"] != "shop" for own in labels)
+    assert [label["cnpg.io/instanceRole"] for label in labels] == ["primary", "replica"]
+    assert all(label["cnpg.io/cluster"] != "shop" for label in labels)
 
 
 def test_a_headline_has_no_time_that_rests_on_a_long_grace_period(say):
@@ -164,7 +166,10 @@ def test_a_hibernated_cluster_is_said_to_be_so_also_after_redaction(say, tmp_pat
     say(items, "snapshot", str(path), "--redact")
 
     assert "3 pods: it is hibernated (cnpg.io/hibernation: on)." in say(items, "why", "cluster/pg")
-    saved = [own["metadata"].get("annotations") for own in json.loads(path.read_text())["items"]]
+    saved = [
+        saved_item["metadata"].get("annotations")
+        for saved_item in json.loads(path.read_text())["items"]
+    ]
     assert {"cnpg.io/hibernation": "on"} in saved
 
 
@@ -218,7 +223,7 @@ def test_a_paused_resource_rolls_out_nothing(say, target):
 def commands(say, items, target):
     """The commands of the fix that lowers a request."""
     fixes = json.loads(say(items, "why", target, "-o", "json", "-q"))["explanations"][0]["fixes"]
-    fix = next(own for own in fixes["items"] if own["sentences"][0].startswith("Lower"))
+    fix = next(item for item in fixes["items"] if item["sentences"][0].startswith("Lower"))
     return [step["command"] for step in fix["steps"] if step["command"]]
 
 

@@ -27,12 +27,12 @@ def explained(*objects: Object) -> Explanation:
 def deployment(rolling: dict[str, Any], replicas: int, image: str = "app:2") -> list[Object]:
     """A Deployment in the middle of a rollout, with both ReplicaSets."""
 
-    def template(own: str) -> dict[str, Any]:
+    def template(revision: str) -> dict[str, Any]:
         return {
             "metadata": {"labels": {"app": "web"}},
             "spec": {
                 "containers": [
-                    {"name": "main", "image": own, "resources": {"requests": {"cpu": "3"}}}
+                    {"name": "main", "image": revision, "resources": {"requests": {"cpu": "3"}}}
                 ]
             },
         }

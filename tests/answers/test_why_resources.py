@@ -68,7 +68,9 @@ def test_a_redacted_snapshot_still_links_pods_to_their_resources(file, tmp_path)
     redacted = tmp_path / "redacted.json"
     assert ask("snapshot", str(redacted), "--redact", "-f", file).code == 0
     pods = [item for item in json.loads(redacted.read_text())["items"] if item["kind"] == "Pod"]
-    (name,) = {own["metadata"].get("labels", {}).get("strimzi.io/cluster") for own in pods} - {None}
+    (name,) = {
+        member["metadata"].get("labels", {}).get("strimzi.io/cluster") for member in pods
+    } - {None}
 
     assert name != "k"
     assert "all its 2 pods run" in ask("why", f"kafka/{name}", "-f", str(redacted)).out

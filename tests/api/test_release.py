@@ -129,7 +129,7 @@ def test_gate_setting_that_is_not_modelled_is_a_usage_error(
 def test_default_of_a_gate_is_that_of_the_patch_release(gate: str, on: str, off: str) -> None:
     versions = f"{on} {off}".split()
 
-    assert [own for own in versions if parse_release(own).enabled(gate)] == on.split()
+    assert [version for version in versions if parse_release(version).enabled(gate)] == on.split()
 
 
 def test_every_gate_has_a_state_for_every_version() -> None:

@@ -41,7 +41,7 @@ def taint(key: str) -> Mapping[str, str]:
 def answer(
     nodes: Sequence[Node], reported: ConfigMap | None, spec: Mapping[str, Any], cpu: str
 ) -> ScaleUp:
-    full = [pod(f"old-{own.name}", requests={"cpu": "4"}, node=own.name) for own in nodes]
+    full = [pod(f"old-{member.name}", requests={"cpu": "4"}, node=member.name) for member in nodes]
     waiting = pod("new", requests={"cpu": cpu}, spec=spec)
     held = cluster(*nodes, *full, waiting, *filter(None, [reported]))
     return NodeGroupAnswers(held, KubeScheduler(RELEASE)).answer(waiting)
@@ -136,7 +136,7 @@ def test_answer_says_whether_and_why_a_node_group_grows(case: str) -> None:
 
     found = answer(nodes, reported, spec, "1")
 
-    assert expected in (found.message, *(own.reason for own in found.answers))
+    assert expected in (found.message, *(group_answer.reason for group_answer in found.answers))
 
 
 def test_no_node_is_added_for_a_pod_larger_than_the_nodes() -> None:
@@ -151,5 +151,5 @@ def test_groups_from_node_labels_and_from_the_status_are_merged() -> None:
 
     groups = node_groups(cluster(*nodes, status(group(), group("eks-gpu-1"))))
 
-    members = {own.name: [each.name for each in own.nodes] for own in groups}
+    members = {node_group.name: [each.name for each in node_group.nodes] for node_group in groups}
     assert members == {"eks-gpu-1": [], "workers": ["n1", "n2"]}

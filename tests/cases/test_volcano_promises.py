@@ -81,19 +81,20 @@ def test_a_terminating_pod_is_waited_for(why):
 
 
 @pytest.mark.parametrize(
-    ("victim", "own", "overdue"), [(START, START, True), (START, SOON, False), (SOON, START, False)]
+    ("victim", "start", "overdue"),
+    [(START, START, True), (START, SOON, False), (SOON, START, False)],
 )
-def test_an_overdue_eviction_is_not_promised(why, victim, own, overdue):
-    report, screen = why(*created(gang("old", "4", on="n1"), victim), *urgent("4", at=own))
+def test_an_overdue_eviction_is_not_promised(why, victim, start, overdue):
+    report, screen = why(*created(gang("old", "4", on="n1"), victim), *urgent("4", at=start))
 
     assert report["group"]["evicted"] == ["ml/old-worker-0"]
     assert ("It would start once" in screen) is not overdue
     assert ("has waited for 20m" in screen) is overdue
 
 
-@pytest.mark.parametrize(("own", "overdue"), [(START, True), (SOON, False)])
-def test_an_overdue_start_gives_way_to_the_recorded_message(why, own, overdue):
-    report, screen = why(*urgent("1", at=own))
+@pytest.mark.parametrize(("start", "overdue"), [(START, True), (SOON, False)])
+def test_an_overdue_start_gives_way_to_the_recorded_message(why, start, overdue):
+    report, screen = why(*urgent("1", at=start))
 
     assert report["group"]["state"] == "starts"
     assert (REFUSED["message"] in screen) is overdue

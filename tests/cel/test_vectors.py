@@ -56,7 +56,7 @@ def recorded_and_own(row: dict[str, Any]) -> tuple[object, object]:
 def test_all_answers_and_errors_are_those_of_the_scheduler(name: str) -> None:
     different = []
     for row in rows(name):
-        recorded, own = recorded_and_own(row)
-        if recorded != own:
-            different.append((row["expression"], recorded, own))
+        recorded, ours = recorded_and_own(row)
+        if recorded != ours:
+            different.append((row["expression"], recorded, ours))
     assert different == []

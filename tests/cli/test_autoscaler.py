@@ -35,7 +35,11 @@ def cluster(labels: Raw, *more: Raw) -> list[Raw]:
         "containers": [{"name": "c", "image": "app:1", "resources": {"requests": requests}}],
     }
     template = {"metadata": {"labels": {"app": "web"}}, "spec": spec}
-    own = {"replicas": 2, "selector": {"matchLabels": {"app": "web"}}, "template": template}
+    workload_spec = {
+        "replicas": 2,
+        "selector": {"matchLabels": {"app": "web"}},
+        "template": template,
+    }
     strategy = {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     metadata = {"namespace": "shop", "labels": {"app": "web"}}
     objects: list[Raw] = [
@@ -43,13 +47,13 @@ def cluster(labels: Raw, *more: Raw) -> list[Raw]:
             "apiVersion": "apps/v1",
             "kind": "Deployment",
             "metadata": {**metadata, "name": "web", "uid": "web"},
-            "spec": {**own, "strategy": strategy},
+            "spec": {**workload_spec, "strategy": strategy},
         },
         {
             "apiVersion": "apps/v1",
             "kind": "ReplicaSet",
             "metadata": {**metadata, "name": "web-1", "uid": "web-1", **owned("Deployment", "web")},
-            "spec": own,
+            "spec": workload_spec,
         },
     ]
     for name in ("n1", "n2"):
@@ -83,13 +87,13 @@ def cluster_autoscaler(most: int) -> list[Raw]:
     groups = [{"name": "eks-workers-0c", "health": health, "scaleUp": {"status": "NoActivity"}}]
     status = json.dumps({"autoscalerStatus": "Running", "nodeGroups": groups})
     metadata = {"name": "cluster-autoscaler-status", "namespace": "kube-system"}
-    own = {
+    config_map = {
         "apiVersion": "v1",
         "kind": "ConfigMap",
         "metadata": metadata,
         "data": {"status": status},
     }
-    return cluster(GROUP, own)
+    return cluster(GROUP, config_map)
 
 
 def karpenter(cpu_limit: str) -> list[Raw]:
@@ -98,7 +102,7 @@ def karpenter(cpu_limit: str) -> list[Raw]:
         for name in ("ValidationSucceeded", "NodeClassReady", "Ready")
     ]
     reference = {"group": "karpenter.kwok.sh", "kind": "KWOKNodeClass", "name": "default"}
-    own = {
+    pool = {
         "apiVersion": "karpenter.sh/v1",
         "kind": "NodePool",
         "metadata": {"name": "default"},
@@ -108,7 +112,7 @@ def karpenter(cpu_limit: str) -> list[Raw]:
         },
         "status": {"conditions": ready},
     }
-    return cluster(OF_KARPENTER, own)
+    return cluster(OF_KARPENTER, pool)
 
 
 def never_joined() -> list[Raw]:
@@ -202,7 +206,7 @@ def test_check_considers_nodes_that_the_autoscaler_would_add(
 
     _, report = ask(capsys, tmp_path / "cluster.json", objects, "check", str(manifest), *options)
 
-    found = [own for own in report["findings"] if own["rule"] == "unschedulable"]
+    found = [finding for finding in report["findings"] if finding["rule"] == "unschedulable"]
     assert bool(found) is bool(why)
     assert why in json.dumps(found)
 
@@ -225,7 +229,7 @@ def test_next_rollout_is_at_risk_unless_one_more_node_can_be_added(
 
     _, report = ask(capsys, tmp_path / "cluster.json", objects, "check", str(manifest))
 
-    found = [own["message"] for own in report["findings"]]
+    found = [finding["message"] for finding in report["findings"]]
     assert bool(found) is at_risk
     assert all("Cluster Autoscaler adds no node" in message for message in found)
 

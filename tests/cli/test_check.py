@@ -216,8 +216,10 @@ def test_one_cause_is_one_problem_that_names_all_workloads(
     }
     (here / "many").mkdir()
     for number in range(12):
-        own = {"volumeClaimTemplates": [template]}
-        text = workload("StatefulSet", f"db-{number:02}", 1 + number % 2, "1", own=own)
+        workload_spec = {"volumeClaimTemplates": [template]}
+        text = workload(
+            "StatefulSet", f"db-{number:02}", 1 + number % 2, "1", workload_spec=workload_spec
+        )
         (here / "many" / f"{number:02}.yaml").write_text(text)
 
     code, text, _ = ask(capsys, "many")

@@ -16,16 +16,16 @@ def why(tmp_path):
         names = [f"n{number}" for number in range(len(taken))]
         item, *pods = daemon_set("agent", "1", *names)
         for pod in pods:
-            own = {
+            by_name = {
                 "key": "metadata.name",
                 "operator": "In",
                 "values": [pod["spec"].pop("nodeName")],
             }
-            required = {"nodeSelectorTerms": [{"matchFields": [own]}]}
+            required = {"nodeSelectorTerms": [{"matchFields": [by_name]}]}
             rule = {"requiredDuringSchedulingIgnoredDuringExecution": required}
             pod["spec"]["affinity"], pod["status"] = {"nodeAffinity": rule}, {"phase": "Pending"}
         others = (deployment(f"on-{n}", cpu, n) for n, cpu in zip(names, taken, strict=True))
-        items = [*map(node, names), item, *pods, *(each for own in others for each in own)]
+        items = [*map(node, names), item, *pods, *(each for objects in others for each in objects)]
         path = tmp_path / "cluster.json"
         path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
         return " ".join(ask("why", target, "-f", str(path), "--complete").out.split())

@@ -18,8 +18,8 @@ def _written(path: Path, *items: Raw) -> str:
     return str(path)
 
 
-def _set(own: Raw, cpu: str = "1") -> Raw:
-    return stateful_set("web", cpu, "n1", own=own)[0]
+def _set(workload_spec: Raw, cpu: str = "1") -> Raw:
+    return stateful_set("web", cpu, "n1", workload_spec=workload_spec)[0]
 
 
 @pytest.mark.parametrize(
@@ -46,7 +46,7 @@ def test_check_accepts_recreate_without_its_gate_in_a_set_that_has_it(tmp_path: 
 
 
 def test_rollout_with_recreate_has_downtime_and_can_be_rolled_back(tmp_path: Path) -> None:
-    pods = stateful_set("web", "3", "n1", "n2", own=RECREATE)
+    pods = stateful_set("web", "3", "n1", "n2", workload_spec=RECREATE)
     file = _written(tmp_path / "cluster.json", node("n1"), node("n2"), *pods)
     question = ("simulate-upgrade", "sts/web", "-f", file, "--complete", "--k8s-version", "1.38")
 

@@ -207,7 +207,7 @@ def test_credentials_in_events_and_statuses_reach_no_output(
     messages: list[str], phrase: str, waiting: str, reason: str, tmp_path: Path
 ) -> None:
     secrets = Secrets()
-    message = " \n".join(own.format(secrets.text(own)) for own in messages) + phrase
+    message = " \n".join(template.format(secrets.text(template)) for template in messages) + phrase
     state = {"waiting": {"reason": waiting, "message": message}}
     status = {"phase": "Pending", "message": message, "containerStatuses": [{"state": state}]}
     volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "data"}}]
@@ -222,26 +222,28 @@ def test_credentials_in_events_and_statuses_reach_no_output(
                 "kind": "Event",
                 "metadata": {"name": name},
                 "involvedObject": {"kind": kind, "name": name},
-                "reason": own,
+                "reason": event,
                 "message": message,
             }
-            for name, (kind, own) in events.items()
+            for name, (kind, event) in events.items()
         ),
     ]
     content = {"kind": "List", "items": items}
-    written = "".join(saved(content, tmp_path, *own) for own in SAVED_AS)
+    written = "".join(saved(content, tmp_path, *options) for options in SAVED_AS)
     source = str(tmp_path / "all.json")
     answers = [ask("why", name, *output, "-f", source) for name in "ab" for output in OUTPUTS]
 
     assert "[hidden]" in answers[0].out
-    assert secrets.fields_in(written + "".join(own.out + own.err for own in answers)) == set()
+    assert (
+        secrets.fields_in(written + "".join(answer.out + answer.err for answer in answers)) == set()
+    )
 
 
 def printed(target: str, tmp_path: Path) -> str:
     """Return all forms of the answer about the objects that were saved last."""
-    answers = [ask("why", target, *own, "-f", str(tmp_path / "all.json")) for own in OUTPUTS]
-    assert {own.code for own in answers} == {0}
-    return "".join(own.out + own.err for own in answers)
+    answers = [ask("why", target, *output, "-f", str(tmp_path / "all.json")) for output in OUTPUTS]
+    assert {answer.code for answer in answers} == {0}
+    return "".join(answer.out + answer.err for answer in answers)
 
 
 def test_texts_in_a_change_of_any_template_field_equal_the_golden_list(
@@ -284,7 +286,7 @@ def test_free_text_in_a_changed_template_reaches_no_output(key: str, tmp_path: P
     del old["metadata"]["annotations"]["db-password"]
     content = {"kind": "List", "items": stuck_rollout(old, new)}
 
-    plain, redacted, with_messages = (saved(content, tmp_path, *own) for own in SAVED_AS)
+    plain, redacted, with_messages = (saved(content, tmp_path, *options) for options in SAVED_AS)
     shown = printed("deploy/web", tmp_path)
 
     assert "revision-changed" in shown
@@ -303,7 +305,7 @@ def test_only_the_status_of_an_unknown_kind_reaches_an_output(tmp_path: Path) ->
     items[0]["status"]["endpoint"] = items[0]["spec"] = {"url": secrets.text("")}
     content = {"kind": "List", "items": items}
 
-    found = [secrets.fields_in(saved(content, tmp_path, *own)) for own in SAVED_AS]
+    found = [secrets.fields_in(saved(content, tmp_path, *options)) for options in SAVED_AS]
 
     assert found == [{"reason"}, set(), {"reason", "message"}]
     assert secrets.fields_in(printed("ledger/books", tmp_path)) == {"reason", "message"}
@@ -315,7 +317,10 @@ def custom_resource(kind: Kind, text: Callable[[str], str]) -> dict[str, Any]:
 
     def filled(shape: Any) -> Any:
         if isinstance(shape, dict):
-            return {"password": text("beside"), **{key: filled(own) for key, own in shape.items()}}
+            return {
+                "password": text("beside"),
+                **{key: filled(part) for key, part in shape.items()},
+            }
         if isinstance(shape, list):
             holds_texts = shape[0] is Scalar.VALUE  # a further text is then a setting too
             return [filled(shape[0]), text("a setting" if holds_texts else "beside")]

@@ -63,7 +63,7 @@ def test_fix_has_the_same_number_in_every_view(
 ) -> None:
     """The ReplicaSet has a second pod with other causes, so its answer has two lists."""
     cluster = read_value(SPOT_POOL)
-    first = next(own for own in cluster["items"] if own["metadata"]["name"].endswith("gpgc8"))
+    first = next(item for item in cluster["items"] if item["metadata"]["name"].endswith("gpgc8"))
     second = copy.deepcopy(first)
     second["metadata"] |= {"name": "dashboard-other", "uid": "other"}
     second["spec"]["nodeSelector"] = {"disk": "ssd"}

@@ -43,5 +43,5 @@ def test_every_option_has_the_value_or_the_error_that_typer_gives_it(name: str) 
             lines += [[*arguments, param.opts[0], "text", param.opts[-1], "json"]]
 
     for words in lines:
-        own = outcome(type(command).parse_args, command, words)
-        assert own == outcome(TyperCommand.parse_args, command, words), words
+        ours = outcome(type(command).parse_args, command, words)
+        assert ours == outcome(TyperCommand.parse_args, command, words), words

@@ -114,7 +114,7 @@ def _codes_in_source() -> tuple[set[str], set[str]]:
     named = (node for node in nodes if isinstance(node, ast.FunctionDef | ast.ClassDef))
     takes_code = {node.name for node in named if _first_parameter(node) in ("code", "rule")}
     values = (value for node in nodes for value in _code_values(node, takes_code))
-    return {code for own in values for code in _as_codes(ast.walk(own))}, set(_as_codes(nodes))
+    return {code for value in values for code in _as_codes(ast.walk(value))}, set(_as_codes(nodes))
 
 
 def _as_codes(nodes: Iterable[ast.AST]) -> Iterator[str]:

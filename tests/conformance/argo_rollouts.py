@@ -126,7 +126,7 @@ def rest(world: OneNode, owner: Owner) -> Raw:
     state, item = controller.state, controller.item
     versions = {each.metadata.labels[ROLLOUT_HASH_LABEL]: version(each) for each in sets}
     pods = {version(each): world.store.pods_of(Owner.of(each)) for each in sets}
-    available = {name: sum(live.ready for live in own) for name, own in pods.items()}
+    available = {name: sum(live.ready for live in members) for name, members in pods.items()}
     avoids = {
         version(each): versions[term.label_selector.match_expressions[0].values[0]]
         for each in sets
@@ -145,7 +145,7 @@ def rest(world: OneNode, owner: Owner) -> Raw:
         **({"step": state.step} if item.canary.steps else {}),
         "scales": world.scales,
         "peak": world.peak,
-        "replicas": {name: len(own) for name, own in pods.items()},
+        "replicas": {name: len(members) for name, members in pods.items()},
         "available": available,
         **({"avoids": avoids} if avoids else {}),
     }

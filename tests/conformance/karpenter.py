@@ -71,8 +71,8 @@ def replay_line(line: bytes) -> dict[str, Any]:
 
 def _shares_relaxation(node: PlannedNode, planned: Sequence[PlannedNode]) -> bool:
     """Karpenter's annotation is one for all new nodes of a NodePool: the last one decides."""
-    same = [own for own in planned if own.template is node.template]
-    return max(same, key=lambda own: own.host).min_values_relaxed
+    same = [other for other in planned if other.template is node.template]
+    return max(same, key=lambda other: other.host).min_values_relaxed
 
 
 def _new_node(node: PlannedNode, relaxed_choice: bool) -> dict[str, Any]:
@@ -84,9 +84,9 @@ def _new_node(node: PlannedNode, relaxed_choice: bool) -> dict[str, Any]:
         "instanceTypes": [machine.name for machine in machines],
         "price": 3.4028234663852886e38 if price == UNPRICED else price,
         "requirements": {
-            own.key: _terms(own)
-            for own in _claim_requirements(node)
-            if own.key not in (REGISTERED, INITIALIZED)
+            requirement.key: _terms(requirement)
+            for requirement in _claim_requirements(node)
+            if requirement.key not in (REGISTERED, INITIALIZED)
         },
         "requests": {name: f"{value}m" for name, value in node.needs.items()},
     }
@@ -108,12 +108,14 @@ def _claim_requirements(node: PlannedNode) -> list[KarpenterRequirement]:
     return list(intersect_requirements(node.requirements, more).values())
 
 
-def _terms(own: KarpenterRequirement) -> list[str]:
+def _terms(requirement: KarpenterRequirement) -> list[str]:
     """The requirement as it would appear in a NodeClaim: ["In a,b"], or one text for each bound."""
-    choice = f" (minValues {own.min_values})" if own.min_values is not None else ""
-    bounds = (("Gte", own.at_least), ("Lte", own.at_most))
+    choice = f" (minValues {requirement.min_values})" if requirement.min_values is not None else ""
+    bounds = (("Gte", requirement.at_least), ("Lte", requirement.at_most))
     terms = [f"{operator}{choice} {n}" for operator, n in bounds if n is not None]
-    return terms or [f"{own.operator}{choice} {','.join(sorted(own.values))}".strip()]
+    return terms or [
+        f"{requirement.operator}{choice} {','.join(sorted(requirement.values))}".strip()
+    ]
 
 
 def _error(refused: NodePoolRefusals, pod: Pod) -> dict[str, Any]:
@@ -131,7 +133,14 @@ def _error(refused: NodePoolRefusals, pod: Pod) -> dict[str, Any]:
             entry |= {"filter": passed} if passed else {}
         by_pool.append(entry)
     kinds = [entry["kind"] for entry in by_pool]
-    kind = next((own for own in ("reservedCapacity", "instanceTypes") if own in kinds), kinds[0])
+    kind = next(
+        (
+            refusal_kind
+            for refusal_kind in ("reservedCapacity", "instanceTypes")
+            if refusal_kind in kinds
+        ),
+        kinds[0],
+    )
     message = "; ".join(text for entry in by_pool for text in entry["texts"])
     return {"text": message, "kind": kind, "nodePools": by_pool}
 

@@ -153,7 +153,9 @@ def _units(pods: Iterable[Pod]) -> dict[str, str]:
     """The first suffix that these pods use for each resource."""
     units = {PODS: "e1"}
     for spec in (pod.spec for pod in pods):
-        requests = (own.resources.requests for own in (*spec.containers, *spec.init_containers))
+        requests = (
+            container.resources.requests for container in (*spec.containers, *spec.init_containers)
+        )
         for amounts in (*requests, spec.overhead):
             for name, written in amounts.items():
                 units.setdefault(name, suffix_of(written))

@@ -37,7 +37,7 @@ def snapshot_of(case: Json) -> Snapshot:
 
 def outcome_of(snapshot: Snapshot) -> Json:
     result, calendar = replay_admission(snapshot), Calendar.of(snapshot)
-    later = [_round(own, calendar) for own in result.later(LATER_ROUNDS)]
+    later = [_round(later_round, calendar) for later_round in result.later(LATER_ROUNDS)]
     queues = {
         name: _condition(*kueue_messages.active_condition(queue))
         | {"weightedShare": queue.weighted_share, "waiting": list(queue.waiting)}
@@ -59,25 +59,29 @@ def _round(result: AdmissionRound, calendar: Calendar) -> Json:
     verdicts = result.workloads.items()
     return {
         "workloads": {
-            key: _workload(own, result, calendar) for key, own in verdicts if not own.had_quota
+            key: _workload(verdict, result, calendar)
+            for key, verdict in verdicts
+            if not verdict.had_quota
         },
         "evicted": {
-            key: _condition(own.eviction.reason, kueue_messages.eviction_message(own, result))
-            for key, own in verdicts
-            if own.eviction and own.state is not AdmissionState.WAITING
+            key: _condition(
+                verdict.eviction.reason, kueue_messages.eviction_message(verdict, result)
+            )
+            for key, verdict in verdicts
+            if verdict.eviction and verdict.state is not AdmissionState.WAITING
         },
     }
 
 
-def _workload(own: WorkloadVerdict, result: AdmissionRound, calendar: Calendar) -> Json:
-    evictions = {v.key: result.workloads[v.key].eviction for v in own.victims}
-    answer = _condition(*kueue_messages.quota_reserved_condition(own, result, calendar)) | {
-        "state": own.state.value,
+def _workload(verdict: WorkloadVerdict, result: AdmissionRound, calendar: Calendar) -> Json:
+    evictions = {v.key: result.workloads[v.key].eviction for v in verdict.victims}
+    answer = _condition(*kueue_messages.quota_reserved_condition(verdict, result, calendar)) | {
+        "state": verdict.state.value,
         "preempts": {
-            key: e.preemption for key, e in evictions.items() if e and e.by == own.workload.key
+            key: e.preemption for key, e in evictions.items() if e and e.by == verdict.workload.key
         },
     }
-    if own.state is AdmissionState.WAITING:
+    if verdict.state is AdmissionState.WAITING:
         return answer
     pod_sets = [
         {
@@ -86,12 +90,12 @@ def _workload(own: WorkloadVerdict, result: AdmissionRound, calendar: Calendar) 
             "flavors": dict(pod_set.flavors),
             "usage": {name: exact(name, pod_set.requests[name]) for name in pod_set.flavors},
         }
-        for pod_set in own.pod_sets
+        for pod_set in verdict.pod_sets
     ]
     return answer | {
-        "clusterQueue": own.cluster_queue,
+        "clusterQueue": verdict.cluster_queue,
         "podSets": pod_sets,
-        "checks": list(own.checks),
+        "checks": list(verdict.checks),
     }
 
 

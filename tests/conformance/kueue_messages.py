@@ -89,16 +89,16 @@ def quota_reserved_condition(
 def try_message(tried: AdmissionTry) -> str:
     """Return Kueue's message about a try that did not end in admission."""
     if tried.invalid:
-        texts = [_invalid(own) for own in tried.invalid]
+        texts = [_invalid(invalid) for invalid in tried.invalid]
         listed = texts[0] if len(texts) == 1 else f"[{', '.join(texts)}]"
         if tried.invalid[0].bound == "limits":
             return f"resources validation failed: {listed}"
         return f"resources didn't satisfy LimitRange constraints: {listed}"
     text = _FIXED.get(tried.obstacle) or "; ".join(
-        f"couldn't assign flavors to pod set {own.name}: "
-        + ", ".join(sorted(map(_misfit, own.misfits)))
-        for own in tried.pod_sets
-        if own.misfits
+        f"couldn't assign flavors to pod set {pod_set.name}: "
+        + ", ".join(sorted(map(_misfit, pod_set.misfits)))
+        for pod_set in tried.pod_sets
+        if pod_set.misfits
     )
     if tried.obstacle is Obstacle.PREEMPTING:
         return f"{text}. Pending the preemption of {len(tried.victims)} workload(s)"
@@ -114,13 +114,13 @@ def eviction_message(verdict: WorkloadVerdict, replay: AdmissionRound) -> str:
     if not eviction.by:
         return _EVICTIONS[eviction.reason]
 
-    def path(own: WorkloadVerdict) -> str:
-        above = replay.cluster_queues[own.cluster_queue].cohorts
-        return "/".join(("", *reversed(above), own.cluster_queue))
+    def path(other: WorkloadVerdict) -> str:
+        above = replay.cluster_queues[other.cluster_queue].cohorts
+        return "/".join(("", *reversed(above), other.cluster_queue))
 
     preemptor = replay.workloads[eviction.by]
     metadata = preemptor.workload.metadata
-    uid, job = (own or "UNKNOWN" for own in (metadata.uid, metadata.labels.get(_JOB_UID)))
+    uid, job = (value or "UNKNOWN" for value in (metadata.uid, metadata.labels.get(_JOB_UID)))
     return (
         f"Preempted to accommodate a workload (UID: {uid}, JobUID: {job}) due to "
         f"{_PREEMPTIONS[eviction.preemption]}; preemptor path: {path(preemptor)}; "
@@ -132,18 +132,20 @@ def active_condition(queue: QueueStanding) -> tuple[str, str]:
     """Return the reason and message of a ClusterQueue's condition Active."""
     if not queue.inactive:
         return "Ready", "Can admit new workloads"
-    texts = (_INACTIVE[own.reason] + ",".join(own.names) for own in queue.inactive)
+    texts = (
+        _INACTIVE[inactivity.reason] + ",".join(inactivity.names) for inactivity in queue.inactive
+    )
     return queue.inactive[0].reason, f"Can't admit new workloads: {', '.join(texts)}."
 
 
-def _invalid(own: InvalidResources) -> str:
-    path = f"spec.podSets[{own.pod_set}].template.spec.{own.field}".rstrip(".")
-    names = json.dumps(own.resources, separators=(",", ":"))
-    return f"{path}: Invalid value: {names}: {_BOUNDS[own.bound]}"
+def _invalid(invalid: InvalidResources) -> str:
+    path = f"spec.podSets[{invalid.pod_set}].template.spec.{invalid.field}".rstrip(".")
+    names = json.dumps(invalid.resources, separators=(",", ":"))
+    return f"{path}: Invalid value: {names}: {_BOUNDS[invalid.bound]}"
 
 
-def _misfit(own: Misfit) -> str:
-    match own:
+def _misfit(misfit: Misfit) -> str:
+    match misfit:
         case UncoveredResource(resource):
             return f"resource {resource} unavailable in ClusterQueue"
         case AboveMaximum(flavor, resource, request, earlier, maximum):
@@ -153,7 +155,7 @@ def _misfit(own: Misfit) -> str:
                 f"({_amount(resource, request)}) > maximum capacity ({_amount(resource, maximum)})"
             )
         case QuotaInUse(flavor, resource):
-            missing = _amount(resource, own.missing)
+            missing = _amount(resource, misfit.missing)
             return (
                 f"insufficient unused quota for {resource} in flavor {flavor}, "
                 f"{missing} more needed"
@@ -164,7 +166,7 @@ def _misfit(own: Misfit) -> str:
         case FlavorLabels(flavor):
             return f"flavor {flavor} doesn't match node affinity"
         case _:
-            assert_never(own)
+            assert_never(misfit)
 
 
 def _amount(resource: str, value: int) -> str:

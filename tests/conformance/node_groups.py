@@ -30,7 +30,7 @@ RELEASE = "1.35.4"
 def answer(case: Object) -> ScaleUp:
     """What kschedx says, without a look at the new node."""
     release = parse_release(RELEASE)
-    objects = [msgspec.json.encode(own) for own in case["objects"] if not _of_blank(own)]
+    objects = [msgspec.json.encode(item) for item in case["objects"] if not _of_blank(item)]
     cluster = ClusterView.of(snapshot_from_objects(objects, release), Accounting.of(release))
     pod = cluster.find(case["pod"])
     assert pod is not None
@@ -48,8 +48,8 @@ def _of_blank(item: Object) -> bool:
 def fits(verdict: Object) -> bool:
     """Whether the scheduler would put the pod on the new node."""
     return any(
-        own["code"] == "Success"
-        for name, own in (verdict.get("nodes") or {}).items()
+        result["code"] == "Success"
+        for name, result in (verdict.get("nodes") or {}).items()
         if name.startswith(BLANK)
     )
 
@@ -69,9 +69,9 @@ def main() -> int:
             failed += 1
             print(f"--- {case['id']}: wanted {fits(verdict)}", found.answers, verdict.get("nodes"))
     if len(sys.argv) > 3:
-        text = "".join(json.dumps(own, separators=(",", ":")) + "\n" for own in kept)
+        text = "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in kept)
         Path(sys.argv[3]).write_bytes(gzip.compress(text.encode(), mtime=0))
-    yes = sum(own["fits"] for own in kept)
+    yes = sum(fitting["fits"] for fitting in kept)
     print(f"{len(kept) - failed} passed, {failed} failed ({yes} fit the new node)")
     return 1 if failed else 0
 

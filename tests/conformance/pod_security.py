@@ -25,7 +25,9 @@ def _refusal(case: dict[str, Any]) -> tuple[SecurityRefusal | None, Admission]:
     read_document(Document("case", json.dumps(objects).encode()), builder)
     admission = Admission(builder.snapshot(), Release(int(case["version"].split(".")[1])))
     (pod,) = admission.snapshot.all(Pod).values()
-    found = (own for own in refusals(pod, admission, pod) if isinstance(own, SecurityRefusal))
+    found = (
+        refusal for refusal in refusals(pod, admission, pod) if isinstance(refusal, SecurityRefusal)
+    )
     return next(found, None), admission
 
 
@@ -39,5 +41,7 @@ def fix_patch(case: dict[str, Any]) -> tuple[Operation, ...]:
     refusal, admission = _refusal(case)
     item = Job(metadata=ObjectMeta("job", "shop"))
     edits = [edit for _, edit in edits_against(refusal, item, admission)] if refusal else []
-    own = (edit for edit in edits if isinstance(edit, CompleteSecurityContext))
-    return tuple(operation for edit in own for operation in edit.unread_patch(None, "/spec"))
+    completions = (edit for edit in edits if isinstance(edit, CompleteSecurityContext))
+    return tuple(
+        operation for edit in completions for operation in edit.unread_patch(None, "/spec")
+    )

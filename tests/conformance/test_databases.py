@@ -23,17 +23,21 @@ def test_exactly_the_judged_operators_count_as_compared():
 def test_upgrades_end_as_with_the_real_operator(operator, tmp_path):
     records = read(FOLDER / f"{operator}.jsonl.gz")
 
-    assert [(own["id"], said) for own in records for said in differences(own, tmp_path)] == []
-    assert all(any(key in own for own in records) for key in ("fixed", "rolled_back"))
+    assert [
+        (record["id"], said) for record in records for said in differences(record, tmp_path)
+    ] == []
+    assert all(any(key in record for record in records) for key in ("fixed", "rolled_back"))
 
 
 def test_the_judge_notices_another_order_and_a_fix_that_fails(tmp_path):
     records = read(FOLDER / "zalando.jsonl.gz")
-    whole = next(own for own in records if not own["trouble"] and own["deleted"][1:])
-    stuck = next(own for own in records if "fixed" in own)
+    whole = next(record for record in records if not record["trouble"] and record["deleted"][1:])
+    stuck = next(record for record in records if "fixed" in record)
 
     whole["deleted"].reverse()
     stuck["fixed"] = stuck["after"]
 
-    assert any(own.startswith("order") for own in differences(whole, tmp_path))
-    assert [own[:26] for own in differences(stuck, tmp_path)] == ["the commands do not end it"]
+    assert any(difference.startswith("order") for difference in differences(whole, tmp_path))
+    assert [difference[:26] for difference in differences(stuck, tmp_path)] == [
+        "the commands do not end it"
+    ]

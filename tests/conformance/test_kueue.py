@@ -42,13 +42,19 @@ def verdicts(snapshot: Snapshot) -> list[Any]:
         sorted(
             (
                 number[key],
-                (own.state, own.obstacle, own.place, number.get(own.behind), len(own.checks)),
-                [(each.count, sorted(each.requests.values())) for each in own.pod_sets],
-                sorted(number[victim.key] for victim in own.victims),
-                own.eviction.preemption if own.eviction else "",
-                [part.gap for part in own.not_checked],
+                (
+                    verdict.state,
+                    verdict.obstacle,
+                    verdict.place,
+                    number.get(verdict.behind),
+                    len(verdict.checks),
+                ),
+                [(each.count, sorted(each.requests.values())) for each in verdict.pod_sets],
+                sorted(number[victim.key] for victim in verdict.victims),
+                verdict.eviction.preemption if verdict.eviction else "",
+                [part.gap for part in verdict.not_checked],
             )
-            for key, own in round_.workloads.items()
+            for key, verdict in round_.workloads.items()
         )
         for round_ in (result, *result.later(1))
     ]

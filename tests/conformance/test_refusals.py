@@ -27,7 +27,7 @@ def record() -> Any:
 
 @pytest.mark.parametrize("case", RIGHT, ids=lambda case: case.namespace)
 def test_answers_are_those_of_the_api_server(case: Case) -> None:
-    assert [own for own in results([case], record()) if own[1] != "right"] == []
+    assert [result for result in results([case], record()) if result[1] != "right"] == []
 
 
 def test_failing_webhook_of_a_neighbour_leaves_a_workload_unchecked() -> None:

@@ -40,9 +40,9 @@ def test_simulated_rollout_ends_as_recorded_with_max_unavailable(record: Mapping
 @pytest.mark.parametrize(
     ("version", "record"),
     [
-        (own, record)
-        for own in ("1.37", "1.38")
-        for record in _records(f"rollouts-gated-{own}.jsonl.gz")
+        (version, record)
+        for version in ("1.37", "1.38")
+        for record in _records(f"rollouts-gated-{version}.jsonl.gz")
     ],
     ids=lambda value: value if isinstance(value, str) else value["id"],
 )

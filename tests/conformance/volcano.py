@@ -75,8 +75,8 @@ def gauges(session: Session, cycle: int) -> dict[str, dict[str, float]]:
             sums["deserved"] = account.deserved
         found[name] = {
             f"{what}_{unit}": round(value, 2)
-            for what, own in sums.items()
-            for unit, value in (("milli_cpu", own.cpu), ("memory", own.memory))
+            for what, amounts in sums.items()
+            for unit, value in (("milli_cpu", amounts.cpu), ("memory", amounts.memory))
         }
         if account.has_jobs:
             found[name]["share"] = round(account.share, 6)
@@ -100,8 +100,8 @@ def quantity(name: str, value: float) -> str:
     return text
 
 
-def quantities(own: Resources) -> dict[str, str]:
-    return {name: quantity(name, value) for name, value in own.items()}
+def quantities(resources: Resources) -> dict[str, str]:
+    return {name: quantity(name, value) for name, value in resources.items()}
 
 
 def held_by_queues(session: Session) -> dict[str, Resources]:
@@ -122,10 +122,10 @@ def refusal_events(session: Session) -> Iterator[str]:
     for key, cause in session.refused.items():
         start = f"PodGroup {key} Normal Unschedulable"
         if isinstance(cause, ClusterOvercommitted):
-            names = ", ".join(f"overused {own.resource}" for own in cause.shortages)
+            names = ", ".join(f"overused {shortage.resource}" for shortage in cause.shortages)
             yield f"{start} resource in cluster is overused: {names}"
         elif isinstance(cause, QueueFull):
-            names = ", ".join(f"insufficient {own.resource}" for own in cause.shortages)
+            names = ", ".join(f"insufficient {shortage.resource}" for shortage in cause.shortages)
             yield f"{start} queue resource quota insufficient: {names}"
 
 
@@ -161,12 +161,12 @@ def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[s
             "failed": status.failed,
             "conditions": [
                 {
-                    "type": own.type,
-                    "status": own.status,
-                    "reason": own.reason,
-                    "message": cut(own.message),
+                    "type": condition.type,
+                    "status": condition.status,
+                    "reason": condition.reason,
+                    "message": cut(condition.message),
                 }
-                for own in status.conditions
+                for condition in status.conditions
             ],
         }
         for key, status in closing.groups.items()
@@ -177,13 +177,13 @@ def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[s
         errors = session.fit_errors.get(key)
         if errors:
             job = session.jobs[key]
-            fit[key]["tasks"] = {job.tasks[uid].key: own.text() for uid, own in errors.items()}
+            fit[key]["tasks"] = {job.tasks[uid].key: error.text() for uid, error in errors.items()}
 
     def nominated(key: str) -> str:
         return session.tasks[key].view.pod.status.nominated_node_name
 
     before = {o["metadata"]["name"]: o for o in objects if o["kind"] == "Queue"}
-    queues = {name: quantities(own) for name, own in held_by_queues(session).items()}
+    queues = {name: quantities(held) for name, held in held_by_queues(session).items()}
     return {
         "by_chance": session.by_chance,
         "binds": session.binds,
@@ -192,20 +192,20 @@ def outcome(session: Session, closing: Closing, objects: list[Object]) -> dict[s
         "pipelined": with_status[TaskStatus.PIPELINED],
         "allocated": with_status[TaskStatus.ALLOCATED],
         "podgroups_core": groups,
-        "phases": {key: own["phase"] for key, own in groups.items()},
+        "phases": {key: group["phase"] for key, group in groups.items()},
         "pods_core": {
             key: {
-                "reason": own.reason,
-                "message": cut(own.message),
-                **({"nominated": node} if (node := own.nominated or nominated(key)) else {}),
+                "reason": verdict.reason,
+                "message": cut(verdict.message),
+                **({"nominated": node} if (node := verdict.nominated or nominated(key)) else {}),
             }
-            for key, own in closing.pods.items()
+            for key, verdict in closing.pods.items()
         },
         "fit_core": fit,
         "queues": {
-            name: own
-            for name, own in queues.items()
-            if before[name].get("status", {}).get("allocated") != own
+            name: queue
+            for name, queue in queues.items()
+            if before[name].get("status", {}).get("allocated") != queue
         },
         "events_core": sorted(map(cut, events(session, closing))),
     }
@@ -234,7 +234,7 @@ def _update_pod(
     item: Object, key: str, session: Session, closing: Closing, evicted: set[str]
 ) -> None:
     status = item["status"]
-    conditions = {own["type"]: own for own in status.get("conditions", ())}
+    conditions = {condition["type"]: condition for condition in status.get("conditions", ())}
     report = closing.pods.get(key)
     if report is not None:
         conditions["PodScheduled"] = {

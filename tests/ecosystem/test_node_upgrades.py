@@ -35,12 +35,12 @@ def test_eks_adds_a_node_in_each_zone(asker: Asker) -> None:
     """The only pod needs zone b, whose nodes come last in the list."""
     cluster = running_web("b1")
     cluster[0]["metadata"]["labels"] |= {"pool": "a", ZONE: "b"}
-    for own in (
+    for part in (
         cluster[1]["spec"],
         cluster[2]["spec"]["template"]["spec"],
         cluster[3]["spec"]["template"]["spec"],
     ):
-        own["nodeSelector"] = {ZONE: "b"}
+        part["nodeSelector"] = {ZONE: "b"}
     cluster += [full_node(f"a{number}", {"pool": "a", ZONE: "a"})[0] for number in range(3)]
 
     report = asker.ask(cluster, "simulate-upgrade", "--nodes", "pool=a", "--like", "eks")

@@ -23,8 +23,8 @@ def report(request: pytest.FixtureRequest, tmp_path: Path) -> Any:
     def report(cluster: str | list[Any], *command: str, manifests: Any = None) -> Any:
         path, new = tmp_path / "cluster.json", tmp_path / "new.json"
         items = items_of(cluster) if isinstance(cluster, str) else cluster
-        for file, own in ((path, items), (new, manifests)):
-            file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": own}))
+        for file, objects in ((path, items), (new, manifests)):
+            file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
         if request.param == "snapshot":
             ask("snapshot", str(tmp_path / "saved.json"), "-f", str(path), "--complete")
             path = tmp_path / "saved.json"
@@ -81,11 +81,11 @@ CHECKED = {
 @pytest.mark.parametrize("name", CHECKED)
 def test_check_finds_the_fields_at_fault(report: Any, name: str) -> None:
     findings = report(name, "check", manifests=items_of(f"{name}-manifest"))["findings"]
-    assert [own["field"]["path"] for own in findings] == CHECKED[name]
+    assert [finding["field"]["path"] for finding in findings] == CHECKED[name]
 
 
 def changed(name: str, kind: str, **spec: Any) -> list[Any]:
-    return [own | {"spec": own["spec"] | spec} for own in items_of(name) if own["kind"] == kind]
+    return [item | {"spec": item["spec"] | spec} for item in items_of(name) if item["kind"] == kind]
 
 
 @pytest.mark.parametrize(("memory", "rules"), [("7Gi", ["immutable-field"]), ("0", [])])
@@ -93,19 +93,21 @@ def test_check_refuses_memory_below_shared_buffers(
     report: Any, memory: str, rules: list[str]
 ) -> None:
     new = changed("cnpg-buffers", "Cluster", resources={"requests": {"memory": memory}})
-    nodes = [own for own in items_of("cnpg-buffers") if own["kind"] in ("Node", "Namespace")]
-    assert [own["rule"] for own in report(nodes, "check", manifests=new)["findings"]] == rules
+    nodes = [item for item in items_of("cnpg-buffers") if item["kind"] in ("Node", "Namespace")]
+    assert [
+        finding["rule"] for finding in report(nodes, "check", manifests=new)["findings"]
+    ] == rules
 
 
 @pytest.mark.parametrize(("keys", "fails"), [("spot", True), ("spot postgres", False)])
 def test_tolerations_of_zalando_replace_the_default(report: Any, keys: str, fails: bool) -> None:
     items = items_of("zalando-default-toleration")
-    for node in (own for own in items if own["kind"] == "Node"):
+    for node in (item for item in items if item["kind"] == "Node"):
         node["spec"]["taints"] = [{"key": k, "effect": "NoSchedule"} for k in ("spot", "postgres")]
     tolerations = [{"key": key, "operator": "Exists"} for key in keys.split()]
     new = changed("zalando-default-toleration", "postgresql", tolerations=tolerations)
     findings = report(items, "check", manifests=new)["findings"]
-    (finding,) = (own for own in findings if own["severity"] == "error")
+    (finding,) = (entry for entry in findings if entry["severity"] == "error")
     # With the right tolerations, it is enough to delete the pod that is Pending already.
     assert ('"recreate-pods"' not in json.dumps(finding)) == fails
 

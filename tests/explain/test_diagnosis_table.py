@@ -93,9 +93,11 @@ def workload_examples():
     reports = [report for out in outputs if (report := json.loads(out or "{}")).get("workload")]
     found = {}
     for report in sorted(reports, key=lambda report: report["podCount"] > 0):
-        own = report["workload"]["diagnosis"]
-        message = f"{report['asked']} {own['state']}: {own['reason']}."
-        found.setdefault(own["code"], {"message": message, "summary": " ".join(own["story"])})
+        diagnosis = report["workload"]["diagnosis"]
+        message = f"{report['asked']} {diagnosis['state']}: {diagnosis['reason']}."
+        found.setdefault(
+            diagnosis["code"], {"message": message, "summary": " ".join(diagnosis["story"])}
+        )
     return found
 
 
@@ -130,7 +132,11 @@ def page():
         anchor = heading.lower().replace(",", "").replace(" ", "-")
         codes = ", ".join(f"[{kind.code}](#{kind.code})" for kind, _ in groups[group])
         index.append(f"| [{heading}](#{anchor}) | {codes} |")
-        parts += [f"## {heading}\n", NOTES.get(group), *(entry(*own) for own in groups[group])]
+        parts += [
+            f"## {heading}\n",
+            NOTES.get(group),
+            *(entry(*member) for member in groups[group]),
+        ]
     return "\n".join([INTRODUCTION, *index, "", *filter(None, parts)])
 
 

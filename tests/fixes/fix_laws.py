@@ -217,7 +217,7 @@ def single_edits(asked: Asked) -> Iterator[Edit]:
 def _of_labels(asked: Asked) -> Iterator[Edit]:
     """Topology keys that nodes lack."""
     spec = asked.view.pod.spec
-    keys = {own.topology_key for own in spec.topology_spread_constraints}
+    keys = {constraint.topology_key for constraint in spec.topology_spread_constraints}
     if spec.affinity is not None and spec.affinity.pod_affinity is not None:
         keys |= {term.topology_key for term in spec.affinity.pod_affinity.required}
     for key in sorted(keys):
@@ -231,8 +231,10 @@ def _of_node(asked: Asked, node: NodeView) -> Iterator[Edit]:
     if "pods" in node.allocatable:
         yield RaiseMaxPods(node.name, node.allocatable["pods"], len(node.pods) + 1)
     affinity = asked.view.pod.spec.affinity
-    own = affinity.node_affinity if affinity is not None else None
-    for term in own.required.node_selector_terms if own is not None and own.required else ():
+    of_nodes = affinity.node_affinity if affinity is not None else None
+    for term in (
+        of_nodes.required.node_selector_terms if of_nodes is not None and of_nodes.required else ()
+    ):
         for requirement in term.match_expressions:
             if requirement.key in node.labels:
                 yield WidenNodeAffinity(requirement.key, node.labels[requirement.key])
@@ -267,7 +269,7 @@ def _of_pod(view: PodView) -> Iterator[Edit]:
                 for wider in (ZONE, REGION):
                     if not anti and wider != term.topology_key:
                         yield WidenPodAffinity(term.topology_key, wider, "")
-    for key in {own.topology_key for own in spec.topology_spread_constraints}:
+    for key in {constraint.topology_key for constraint in spec.topology_spread_constraints}:
         yield HonorTaints(key)
         yield CountOwnRevision(key)
         yield SpreadIfPossible(key)

@@ -84,8 +84,8 @@ class Objects:
             labels["kubernetes.io/hostname"] = edit.name
         labels |= dict(edit.labels)
         for resource, room in edit.room:
-            for own in ("capacity", "allocatable"):
-                node["status"].setdefault(own, {})[resource] = (
+            for side in ("capacity", "allocatable"):
+                node["status"].setdefault(side, {})[resource] = (
                     f"{room}m" if resource == "cpu" else str(room)
                 )
         if edit.untainted:
@@ -125,8 +125,8 @@ class Objects:
         for operation in operations:
             _patch(configuration, operation)
         status = self.find("Node", node)["status"]
-        for own in ("capacity", "allocatable"):
-            status.setdefault(own, {})["pods"] = str(configuration["maxPods"])
+        for side in ("capacity", "allocatable"):
+            status.setdefault(side, {})["pods"] = str(configuration["maxPods"])
 
     def _run_all(self, commands: str) -> None:
         for command in filter(None, commands.split(" && ")):
@@ -200,11 +200,11 @@ class Objects:
 
     def _set_resources(self, container: str, amounts: list[str]) -> None:
         """For the pending pod alone: it is the one that the template is changed for."""
-        (own,) = [c for c in self.target["spec"]["containers"] if c["name"] == container]
+        (stated,) = [c for c in self.target["spec"]["containers"] if c["name"] == container]
         for each in amounts:
             field, _, pairs = each.removeprefix("--").partition("=")
             values = dict(pair.split("=") for pair in pairs.split(","))
-            own["resources"].setdefault(field, {}).update(values)
+            stated["resources"].setdefault(field, {}).update(values)
 
     def _delete_claim(self, claim: Object) -> None:
         self.objects.remove(claim)

@@ -29,8 +29,8 @@ def answer(tmp_path_factory: pytest.TempPathFactory) -> Asked:
         tmp_path_factory.mktemp("refused"),
     )
     for name in REFUSALS:
-        own = [item for item in items if item["metadata"].get("namespace", name) == name]
-        (folder / f"{name}.json").write_text(json.dumps(own))
+        in_namespace = [item for item in items if item["metadata"].get("namespace", name) == name]
+        (folder / f"{name}.json").write_text(json.dumps(in_namespace))
 
     def asked(command: str, name: str, *more: str) -> Answer:
         target = () if command == "check" else (f"{REFUSALS[name].plural}/web",)
@@ -44,7 +44,7 @@ def codes(fixes: list[Any]) -> list[str]:
 
 
 def edits(found: Any) -> list[str]:
-    return [own for own in found if own not in NO_EDITS]
+    return [name for name in found if name not in NO_EDITS]
 
 
 @pytest.mark.parametrize("name", REFUSALS)
@@ -55,7 +55,9 @@ def test_why_offers_tested_fixes(name: str, answer: Asked) -> None:
     assert form_faults(answer("why", name).out) == []
 
 
-@pytest.mark.parametrize("name", [own for own in REFUSED if GROUPS[REFUSALS[own].plural] == "apps"])
+@pytest.mark.parametrize(
+    "name", [name for name in REFUSED if GROUPS[REFUSALS[name].plural] == "apps"]
+)
 def test_rollout_deadlocks_and_has_the_same_fixes(name: str, answer: Asked) -> None:
     report = json.loads(answer("simulate-upgrade", name, "-o", "json").out)
 
@@ -63,7 +65,7 @@ def test_rollout_deadlocks_and_has_the_same_fixes(name: str, answer: Asked) -> N
     assert edits(codes(report["fixes"])) == edits(REFUSALS[name].fixes)
 
 
-@pytest.mark.parametrize("name", [own for own in REFUSED if not REFUSALS[own].then])
+@pytest.mark.parametrize("name", [name for name in REFUSED if not REFUSALS[name].then])
 def test_check_fails_and_has_the_same_fixes(name: str, tmp_path: Path, answer: Asked) -> None:
     file = tmp_path / "web.json"
     file.write_text(json.dumps(manifest(REFUSALS[name])))
@@ -92,7 +94,7 @@ def test_manifests_can_end_the_lack_of_a_service_account(
     web = manifest(REFUSALS["account"]._replace(pod={"serviceAccountName": account}))
     kind = {"apiVersion": "v1", "kind": "ServiceAccount"}
     file = tmp_path / "web.json"
-    file.write_text(json.dumps([web, *(kind | {"metadata": {"name": own}} for own in others)]))
+    file.write_text(json.dumps([web, *(kind | {"metadata": {"name": other}} for other in others)]))
 
     checked = answer("check", "account", str(file))
 

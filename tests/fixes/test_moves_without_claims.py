@@ -37,11 +37,11 @@ def member(ordinal: int, zone: str, *, running: bool = True, **reclaim: Any) -> 
             "volumes": [{**each, "name": "data"} for each in uses(f"data-{name}")],
         },
     )
-    own = claim(f"data-{name}", bound=f"pv-{ordinal}")
-    reference = {"namespace": "default", "name": f"data-{name}", "uid": own.metadata.uid}
+    bound = claim(f"data-{name}", bound=f"pv-{ordinal}")
+    reference = {"namespace": "default", "name": f"data-{name}", "uid": bound.metadata.uid}
     place = [(ZONE, "In", [zone])]
     pv = volume(f"pv-{ordinal}", places=[place], spec={"claimRef": reference, **reclaim})
-    return made, own, pv
+    return made, bound, pv
 
 
 def web(management: str) -> StatefulSet:

@@ -63,7 +63,7 @@ def volume_at(key: str, value: str) -> tuple[Object, ...]:
 
 
 @pytest.mark.parametrize(
-    ("key", "own", "other", "of_driver", "expected"),
+    ("key", "value", "other", "of_driver", "expected"),
     [
         ("openebs.io/nodeid", "7", "8", False, True),
         ("example.com/host", "worker-1", "worker-2", False, True),
@@ -77,9 +77,9 @@ def volume_at(key: str, value: str) -> tuple[Object, ...]:
     ],
 )
 def test_labels_that_identify_one_node(
-    key: str, own: str, other: str, *, of_driver: bool, expected: bool
+    key: str, value: str, other: str, *, of_driver: bool, expected: bool
 ) -> None:
-    first = node("worker-1", labels={key: own, ZONE: "z1"})
+    first = node("worker-1", labels={key: value, ZONE: "z1"})
     second = node("worker-2", labels={key: other, ZONE: "z2"})
     held = snapshot(first, second, *([drivers("worker-1", key)] if of_driver else []))
 

@@ -26,8 +26,8 @@ def why(tmp_path, items, *options):
     )
 
 
-def device_sets(**own):
-    sets = [{"name": "a", "resources": LARGE}, {"name": "b", **own}]
+def device_sets(**fields):
+    sets = [{"name": "a", "resources": LARGE}, {"name": "b", **fields}]
     return {"storage": {"storageClassDeviceSets": sets}, "resources": {"osd": LARGE}}
 
 

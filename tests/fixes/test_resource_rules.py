@@ -38,8 +38,8 @@ def ceph(daemon: str, rules: Raw, **spec: Any) -> list[Raw]:
 
 def kafka(**pool: Any) -> list[Raw]:
     whole = resource(KAFKA, "Kafka", "k", kafka={"template": {"pod": {"affinity": NEAR_GOLD}}})
-    own = resource(KAFKA, "KafkaNodePool", "brokers", **pool)
-    return [whole, own, *operators.strimzi("k", "1", "")]
+    node_pool = resource(KAFKA, "KafkaNodePool", "brokers", **pool)
+    return [whole, node_pool, *operators.strimzi("k", "1", "")]
 
 
 @pytest.mark.parametrize("rules", [GOLD, {"affinity": NEAR_GOLD}], ids=["selector", "affinity"])

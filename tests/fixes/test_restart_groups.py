@@ -40,7 +40,7 @@ def stopped(objects: list[Raw], name: str) -> dict[str, bool]:
         (groups(AFTER_START), "web-0-1", {"web-0": True, "web-0-2": True}),
         (groups(AFTER_START, last=""), "web-0-1", {}),
         (
-            [own for own in groups(AFTER_START) if own["metadata"]["name"] != "web-0-2"],
+            [item for item in groups(AFTER_START) if item["metadata"]["name"] != "web-0-2"],
             "web-0-1",
             {"web-0": False},
         ),
@@ -109,8 +109,14 @@ LABELS = {
 def crowded(moved: str) -> list[Raw]:
     """A cluster in which the pod p fits only if this pod of LABELS is moved."""
     pods = [
-        pod(name, "3", on="n1" if name == moved else "n2", owner=("ReplicaSet", name), labels=own)
-        for name, own in LABELS.items()
+        pod(
+            name,
+            "3",
+            on="n1" if name == moved else "n2",
+            owner=("ReplicaSet", name),
+            labels=pod_name,
+        )
+        for name, pod_name in LABELS.items()
     ]
     nodes = node("n1", labels={"a": "b"}), node("n2", "400")
     return [*pods, pod("p", "3", nodeSelector={"a": "b"}), *nodes]
@@ -159,8 +165,8 @@ def test_annotation_spares_a_group_that_is_starting(
     path.write_text(json.dumps({"kind": "List", "items": [*objects, node("n1")]}))
     if saved:
         assert ask("snapshot", str(copy), "-f", str(path), "--complete", *saved).code == 0
-    pods = (own for own in json.loads((copy if saved else path).read_text())["items"])
-    name = [own["metadata"]["name"] for own in pods if own["kind"] == "Pod"][-1]
+    pods = (item for item in json.loads((copy if saved else path).read_text())["items"])
+    name = [item["metadata"]["name"] for item in pods if item["kind"] == "Pod"][-1]
 
     screen = ask("why", name, "-f", str(copy if saved else path), "--complete").out
 

@@ -18,11 +18,11 @@ def waiting(name: str, **metadata: Any) -> Pod:
     return pod(name, requests={"cpu": "2"}, metadata=owned)
 
 
-def first_fix(own: Pod, *others: Object) -> Fix:
+def first_fix(wanted: Pod, *others: Object) -> Fix:
     """The first fix for a pod that a cordoned node with room for two rejects."""
-    objects = snapshot(node("n1", unschedulable=True), own, *others)
+    objects = snapshot(node("n1", unschedulable=True), wanted, *others)
     replay = replay_of(objects, Release())
-    fixes = replay.explain(own, with_fixes=True).explanation.fixes
+    fixes = replay.explain(wanted, with_fixes=True).explanation.fixes
     assert fixes is not None
     return fixes.items[0]
 

@@ -63,12 +63,16 @@ def pod_spec(cpu: str, **more: Any) -> dict[str, Any]:
 
 
 def workload(kind: str, name: str, replicas: int | None, cpu: str, **more: Any) -> str:
-    """Of namespace prod; `more` goes into the pods' spec, `own` into the workload's."""
-    own = more.pop("own", {})
+    """Of namespace prod; `more` goes into the pods' spec, `workload_spec` into the workload's."""
+    workload_spec = more.pop("workload_spec", {})
     metadata = {"name": name, "namespace": "prod", **more.pop("metadata", {})}
     labels = {"app": name}
     template = {"metadata": {"labels": labels}, "spec": pod_spec(cpu, **more)}
-    spec: dict[str, Any] = {"selector": {"matchLabels": labels}, "template": template, **own}
+    spec: dict[str, Any] = {
+        "selector": {"matchLabels": labels},
+        "template": template,
+        **workload_spec,
+    }
     if replicas is not None:
         spec["replicas"] = replicas
     group = "batch/v1" if kind == "Job" else "apps/v1"

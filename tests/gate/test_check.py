@@ -31,8 +31,8 @@ from tests.gate.sets import (
 CASES: dict[str, Case] = {
     "all fits": (TWO, [workload("Deployment", "x", 2, "2")], []),
     "the same claim in other words": (
-        cluster(node("a"), existing_set("db", "1", "a", own=claims("1Gi"))),
-        [workload("StatefulSet", "db", 1, "1", own=claims("1024Mi"))],
+        cluster(node("a"), existing_set("db", "1", "a", workload_spec=claims("1Gi"))),
+        [workload("StatefulSet", "db", 1, "1", workload_spec=claims("1024Mi"))],
         [],
     ),
     "a Job that exists, and one that Argo CD recreates": (
@@ -67,7 +67,9 @@ CASES: dict[str, Case] = {
                 "x",
                 2,
                 "1",
-                own={"volumeClaimTemplates": [{"metadata": {"name": "d"}, "spec": CLAIM}]},
+                workload_spec={
+                    "volumeClaimTemplates": [{"metadata": {"name": "d"}, "spec": CLAIM}]
+                },
             )
         ],
         [],

@@ -313,7 +313,10 @@ def spark(**spec):
 
 def task_run(inline=(), overrides=()):
     def steps(amounts):
-        return [{"name": name, "computeResources": own} for name, own in dict(amounts).items()]
+        return [
+            {"name": name, "computeResources": resources}
+            for name, resources in dict(amounts).items()
+        ]
 
     spec = {"taskSpec": {"steps": steps(inline)}, "stepSpecs": steps(overrides)}
     return resource("tekton.dev/v1", "TaskRun", "x", **spec)
@@ -451,7 +454,9 @@ def test_a_change_is_applied_to_the_running_pods(run, found, make, pods, stored)
     assert (rule, "resources" in field) == ("rollout-deadlock", True)
     assert rules(cluster, make("3", 4)) == ["unschedulable"]
     to = ("simulate-upgrade", "--to")
-    assert [run(own, [make("3500m", 3)], command=to).code for own in (cluster, contested)] == [0, 1]
+    assert [
+        run(objects, [make("3500m", 3)], command=to).code for objects in (cluster, contested)
+    ] == [0, 1]
     assert run(cluster, [make("3", 4)], command=to).code == 1
 
 
@@ -647,14 +652,19 @@ def running_pods(manifest):
     item = convert(manifest, TYPES[manifest["apiVersion"].partition("/")[0], manifest["kind"]])
     return [
         operators.owned(
-            pod(f"{own.prefix}-{number}", "1", on="a", labels=dict(own.template.metadata.labels))
-            | {"spec": {**own.spec, "nodeName": "a"}},
+            pod(
+                f"{pod_set.prefix}-{number}",
+                "1",
+                on="a",
+                labels=dict(pod_set.template.metadata.labels),
+            )
+            | {"spec": {**pod_set.spec, "nodeName": "a"}},
             manifest["apiVersion"],
             item.kind,
             item.name,
         )
-        for own in pod_sets_of([item], whole_of(item))
-        for number in range(own.replicas)
+        for pod_set in pod_sets_of([item], whole_of(item))
+        for number in range(pod_set.replicas)
     ]
 
 
@@ -667,7 +677,7 @@ def test_an_unchanged_resource_with_its_running_pods_is_no_finding(found, kind):
 
 @pytest.mark.parametrize("amount", ["1", "2", "17"])
 # A run that has started cannot be compared with its pods.
-@pytest.mark.parametrize("kind", [own for own in NEW if own not in ("Workflow", "TrainJob")])
+@pytest.mark.parametrize("kind", [name for name in NEW if name not in ("Workflow", "TrainJob")])
 def test_the_verdict_is_the_same_without_the_resource_in_the_snapshot(found, kind, amount):
     old, new = NEW[kind][0]("1"), NEW[kind][0](amount)
     cluster = [node("a", "16"), *running_pods(old)]

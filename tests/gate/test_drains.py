@@ -62,7 +62,7 @@ def test_a_budget_counts_the_pods_of_all_workloads() -> None:
     there = cluster(
         node("a", "8"),
         node("b", "8"),
-        workload("ReplicaSet", "y", 2, "1", own=labels),
+        workload("ReplicaSet", "y", 2, "1", workload_spec=labels),
         *(running(f"y-{n}", "1", n, ("ReplicaSet", "y"), labels={"app": "x"}) for n in "ab"),
     )
     web = workload("Deployment", "x", 1, "1")

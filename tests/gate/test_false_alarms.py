@@ -56,7 +56,7 @@ def test_file_with_a_variable_is_not_rendered_and_the_others_are_checked(check, 
     report = check({"new/a.yaml": text, "new/b.yaml": WEB}, f"--no-cluster {option}")
 
     assert rules(report) == [rule]
-    assert [own["object"]["name"] for own in report["checked"]] == ["web"]
+    assert [entry["object"]["name"] for entry in report["checked"]] == ["web"]
 
 
 def test_variable_does_not_excuse_another_mistake(check):
@@ -70,7 +70,7 @@ def test_error_that_a_variable_causes_is_not_checked(check):
 
     report = check({"new/a.yaml": text, "cluster": node("a")}, "-f cluster --complete")
 
-    assert [own["message"] for own in report["findings"]] == [
+    assert [finding["message"] for finding in report["findings"]] == [
         "Deployment prod/web is not checked: it depends on ${CLASS}, which is not rendered"
     ]
 
@@ -91,7 +91,7 @@ def test_printed_command_keeps_the_options(check):
 
     report = check(files, "--no-cluster --base old.yaml -n new --nodes 4")
 
-    assert [own["command"] for own in report["findings"]] == [
+    assert [finding["command"] for finding in report["findings"]] == [
         "kustomize build new/base | kschedx check - --no-cluster -n new --nodes 4"
     ]
 
@@ -109,19 +109,21 @@ def test_services_with_the_same_doubt_are_one_problem(check):
 
     files = {"new/a.yaml": services(ipFamilies=["IPv4"]), "old.yaml": services()}
 
-    assert [own["message"] for own in check(files, "--no-cluster --base old.yaml")["problems"]] == [
+    assert [
+        problem["message"] for problem in check(files, "--no-cluster --base old.yaml")["problems"]
+    ] == [
         "2 objects are not checked: spec.ipFamilies cannot be changed, and it is not known whether "
         "it is [IPv4] now"
     ]
 
 
 def test_workload_that_is_recreated_keeps_no_stored_strategy(check):
-    new = workload("Deployment", "web", 1, "1", own={"strategy": {"type": "Recreate"}})
+    new = workload("Deployment", "web", 1, "1", workload_spec={"strategy": {"type": "Recreate"}})
     files = {"new/a.yaml": new.replace('"app"', '"name"'), "old.yaml": f"# Source: a\n{WEB}"}
 
     findings = check(files, "--no-cluster --base old.yaml")["findings"]
 
-    assert [own["about"] for own in findings] == ["spec.selector"]
+    assert [finding["about"] for finding in findings] == ["spec.selector"]
 
 
 def test_pod_on_a_missing_node_is_no_internal_error(check):
@@ -130,7 +132,7 @@ def test_pod_on_a_missing_node_is_no_internal_error(check):
 
     findings = check(files, "-f cluster --complete --node-loss")["findings"]
 
-    assert [own["message"].partition(":")[0] for own in findings] == [
+    assert [finding["message"].partition(":")[0] for finding in findings] == [
         "PodDisruptionBudget prod/db would block the drain of a"
     ]
 

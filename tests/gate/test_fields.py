@@ -77,7 +77,9 @@ FIELDS = {
         [
             web(
                 kind="StatefulSet",
-                own={"volumeClaimTemplates": [{"metadata": {"name": "d"}, "spec": CLAIM}]},
+                workload_spec={
+                    "volumeClaimTemplates": [{"metadata": {"name": "d"}, "spec": CLAIM}]
+                },
             )
         ],
         "spec.volumeClaimTemplates[0].spec.storageClassName",
@@ -86,7 +88,7 @@ FIELDS = {
     "a missing node": ([web(nodeName="c")], f"{POD}.nodeName"),
     "more replicas than a quota allows": ([quota(pods="2"), web(3)], "spec.replicas"),
     "a strategy that needs one more pod": (
-        [web(2, "3", own={"strategy": {"rollingUpdate": {"maxUnavailable": 0}}})],
+        [web(2, "3", workload_spec={"strategy": {"rollingUpdate": {"maxUnavailable": 0}}})],
         "spec.strategy.rollingUpdate.maxUnavailable",
     ),
     "a budget": ([web(), budget("x", "x", minAvailable=1)], "spec.minAvailable"),

@@ -50,7 +50,7 @@ def test_findings_follow_the_form(code, name, tmp_path, monkeypatch):
     for finding in whole.findings:
         screen = render_check(replace(whole, findings=(finding,)), Style(width=80))
         places = ("-->", *(diff.place for fix in finding.fixes for diff in fix.diffs))
-        prose = [line for line in screen.splitlines() if not any(own in line for own in places)]
+        prose = [line for line in screen.splitlines() if not any(place in line for place in places)]
         assert form_faults(screen, has_headline=False) == []
         # On the screen, wrapped notes and labels are indented too far to count as prose.
         assert form_faults("\n\n".join(finding.lines), has_headline=False) == []

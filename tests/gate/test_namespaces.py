@@ -45,4 +45,4 @@ def test_misspelt_kind_is_not_skipped_in_silence(
 ) -> None:
     other = document(api_version, kind, {"name": "y"})
 
-    assert [own[0] for own in found(cluster(node("a"), node("b")), ON_HOST, other)] == rules
+    assert [finding[0] for finding in found(cluster(node("a"), node("b")), ON_HOST, other)] == rules

@@ -45,7 +45,7 @@ CASES = {
     "a GPU": (web(resources={"limits": {"nvidia.com/gpu": 8}}), []),
     "a claim of somebody else": (web(2, volumes=DATA), []),
     "a volume made by hand": (
-        claim(storageClassName="", volumeName="v") + web(volumes=DATA, own=RECREATE),
+        claim(storageClassName="", volumeName="v") + web(volumes=DATA, workload_spec=RECREATE),
         [],
     ),
     "a pod of somebody else": (web(affinity=affinity("podAffinity", "cache")), []),
@@ -90,7 +90,7 @@ def test_one_more_node_lets_the_surge_through(rules):
 
 
 def test_base_is_installed_and_then_changed(rules):
-    old, stored = web(3, affinity=APART), web(volumes=DATA, own=RECREATE)
+    old, stored = web(3, affinity=APART), web(volumes=DATA, workload_spec=RECREATE)
 
     assert rules(old, base=old) == []
     assert rules(old.replace("app:1", "app:2"), base=old) == ["rollout-deadlock"]
@@ -103,7 +103,7 @@ def test_base_is_installed_and_then_changed(rules):
     [((), ["not-checked"]), (["--client-side"], []), (["--server-side"], ["immutable-field"])],
 )
 def test_change_to_recreate_depends_on_the_kind_of_apply(rules, options, expected):
-    assert rules(web(own=RECREATE), *options, base=web()) == expected
+    assert rules(web(workload_spec=RECREATE), *options, base=web()) == expected
 
 
 @pytest.mark.parametrize(

@@ -51,7 +51,7 @@ def placement(prefix, **other):
     paths = {
         "nodeSelector": "nodeSelector",
         "tolerations": "tolerations",
-        **{own: f"affinity.{own}" for own in ("nodeAffinity", "podAffinity", "podAntiAffinity")},
+        **{rule: f"affinity.{rule}" for rule in ("nodeAffinity", "podAffinity", "podAntiAffinity")},
         "spread": "topologySpreadConstraints",
         "priority": "priorityClassName",
     }
@@ -80,23 +80,23 @@ def ray(root, group):
 
 
 def ceph(prefix, base=(), **other):
-    rules = {own: prefix + own for own in ("nodeAffinity", "podAffinity", "podAntiAffinity")}
+    rules = {rule: prefix + rule for rule in ("nodeAffinity", "podAffinity", "podAntiAffinity")}
     return dict(base), placement(prefix, **{"nodeSelector": None, **rules, **other})
 
 
 def ceph_cluster(daemon, base=(), **other):
     others = {
-        f"placement.{own}.tolerations": [{"operator": "Exists"}]
-        for own in ("mon", "mgr")
-        if daemon not in (own, "all")
+        f"placement.{each_daemon}.tolerations": [{"operator": "Exists"}]
+        for each_daemon in ("mon", "mgr")
+        if daemon not in (each_daemon, "all")
     }
     paths = {"resources": f"resources.{daemon}", "priority": f"priorityClassNames.{daemon}"}
     return ceph(other.pop("prefix", f"placement.{daemon}."), others | dict(base), **paths | other)
 
 
 def ceph_daemon(root, count):
-    own = {"resources": "resources", "priority": "priorityClassName", "replicas": count}
-    return ceph(f"{root}.placement.", **{key: f"{root}.{path}" for key, path in own.items()})
+    paths = {"resources": "resources", "priority": "priorityClassName", "replicas": count}
+    return ceph(f"{root}.placement.", **{key: f"{root}.{path}" for key, path in paths.items()})
 
 
 def workflow(root, prefix, kind="container", **other):
@@ -117,7 +117,7 @@ def spark(role, other_role, **other):
 
 OWN = {"resources": "resources", "replicas": "replicas"}
 JOB = "replicatedJobs[0].template.spec"
-LEADER, WORKER = (f"leaderWorkerTemplate.{own}Template.spec" for own in ("leader", "worker"))
+LEADER, WORKER = (f"leaderWorkerTemplate.{role}Template.spec" for role in ("leader", "worker"))
 OVERRIDE = "override.statefulSet.spec.template.spec"
 DEVICE_SET = "storage.storageClassDeviceSets[0]"
 RUNTIME_JOB = "runtimePatches[0].trainingRuntimeSpec.template.spec.replicatedJobs[0]"
@@ -285,7 +285,7 @@ def manifest(row, **settings):
 
 
 def cells(wanted):
-    return [(row, own) for row, (_, paths) in ROWS.items() for own in paths if wanted(own)]
+    return [(row, path) for row, (_, paths) in ROWS.items() for path in paths if wanted(path)]
 
 
 def test_every_kind_with_fields_has_a_row():
@@ -315,27 +315,32 @@ def test_fault_in_a_field_is_found_there(found, row, setting):
     findings = found(cluster, [manifest(row, **{setting: value})])
 
     # A further note says that an operator may set the label that the anti-affinity selects.
-    ((rule, field),) = (own for own in findings if own != ("not-checked", None))
+    ((rule, field),) = (finding for finding in findings if finding != ("not-checked", None))
     assert rule == ("not-checked" if uncertain else error)
     assert field.startswith(f"spec.{ROWS[row][1][setting]}")
 
 
 def fix_texts(answer):
     findings = json.loads(answer.out)["findings"]
-    return " ".join(text for own in findings for fix in own["fixes"] for text in fix["sentences"])
+    return " ".join(
+        text for finding in findings for fix in finding["fixes"] for text in fix["sentences"]
+    )
 
 
 @pytest.mark.parametrize(("row", "setting"), cells(("resources", "nodeSelector").__contains__))
 def test_fix_names_the_field_that_holds_the_value(run, row, setting):
     answer = run(NODES, [manifest(row, **{setting: FAULTS[setting][0]})], "-o", "json", "--details")
     diffs = [
-        d for own in json.loads(answer.out)["findings"] for f in own["fixes"] for d in f["diffs"]
+        d
+        for finding in json.loads(answer.out)["findings"]
+        for f in finding["fixes"]
+        for d in f["diffs"]
     ]
     named = re.findall(r"The field is (\S+)\.(?: |$)", fix_texts(answer))
 
     if named or not diffs:
         expected = f"spec.{ROWS[row][1][setting]}"
-        assert {re.sub(r"\[.*?\]", "[0]", own) for own in named} == {expected}
+        assert {re.sub(r"\[.*?\]", "[0]", field) for field in named} == {expected}
     assert "does not know" not in answer.out
 
 
@@ -347,7 +352,9 @@ def test_tolerations_open_tainted_nodes(found, row, setting):
     assert found(TAINTED, [manifest(row, **{setting: [{"key": "db", "operator": "Exists"}]})]) == []
 
 
-@pytest.mark.parametrize(("row", "setting"), cells(lambda own: own not in (*FAULTS, "tolerations")))
+@pytest.mark.parametrize(
+    ("row", "setting"), cells(lambda setting: setting not in (*FAULTS, "tolerations"))
+)
 def test_number_of_pods_must_fit(found, row, setting):
     def rules(count):
         value = str(count) if "annotations" in ROWS[row][1][setting] else count
@@ -517,7 +524,7 @@ def test_stopped_resource_is_new_and_passes_with_a_note(run, row, field, value):
 
     assert answer.code == 0
     assert f"has spec.{field}: " in answer.out
-    assert [own["change"] for own in report["checked"]] == ["new"]
+    assert [entry["change"] for entry in report["checked"]] == ["new"]
 
 
 @pytest.mark.parametrize("daemon", ["mon", "mgr"])

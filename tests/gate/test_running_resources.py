@@ -30,7 +30,7 @@ CORDONED = {**node("a", "16"), "spec": {"unschedulable": True}}
 def messages(run):
     def messages(cluster, manifests):
         findings = json.loads(run(cluster, manifests, "-o", "json").out)["findings"]
-        return [(own["rule"], own["message"].partition(": ")[2]) for own in findings]
+        return [(finding["rule"], finding["message"].partition(": ")[2]) for finding in findings]
 
     return messages
 
@@ -54,7 +54,7 @@ def test_a_resource_with_a_pending_pod_is_already_failing(messages, kind):
 def test_the_pending_pod_of_an_operators_job_counts(messages, name, job):
     items = items_of(name)
 
-    ((rule, why),) = messages(items, [own for own in items if own["kind"] == "Cluster"])
+    ((rule, why),) = messages(items, [item for item in items if item["kind"] == "Cluster"])
 
     assert (rule, why.startswith(f"pod {job}-")) == ("already-failing", True)
 

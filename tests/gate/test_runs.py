@@ -19,7 +19,7 @@ def step(name, amount="1", **more):
 
 
 def steps(*calls, name="main", **more):
-    named = [{"template": own} if isinstance(own, str) else own for own in calls]
+    named = [{"template": call} if isinstance(call, str) else call for call in calls]
     return {"name": name, "steps": [named], **more}
 
 
@@ -216,7 +216,7 @@ def test_each_template_that_cannot_fit_is_named(run):
 
     findings = json.loads(run(NODES, [item], "-o", "json").out)["findings"]
 
-    assert [own["message"].partition(":")[0] for own in findings] == [
+    assert [finding["message"].partition(":")[0] for finding in findings] == [
         f"template {name} of Workflow default/etl-1 would not get a node" for name in "ab"
     ]
 
@@ -224,7 +224,7 @@ def test_each_template_that_cannot_fit_is_named(run):
 def test_a_workflow_with_very_many_different_pods_is_only_partly_checked(run):
     many = [step(f"s{n}", f"{n + 1}m") for n in range(MAX_STAGES + 1)]
 
-    answer = run(NODES, [workflow(steps(*(own["name"] for own in many)), *many)])
+    answer = run(NODES, [workflow(steps(*(entry["name"] for entry in many)), *many)])
 
     assert f"partly checked: only {MAX_STAGES} of its different" in " ".join(answer.out.split())
 
@@ -257,7 +257,7 @@ def test_baseline_knows_a_generated_name_by_its_prefix(run, tmp_path, accepted, 
 
     answer = run(NODES, list(map(generated, prefixes)), "--baseline", str(path), "-o", "json")
 
-    assert [own["object"]["name"] for own in json.loads(answer.out)["findings"]] == reported
+    assert [finding["object"]["name"] for finding in json.loads(answer.out)["findings"]] == reported
 
 
 def test_base_knows_a_generated_name_after_another_object_is_added(found):

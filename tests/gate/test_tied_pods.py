@@ -39,7 +39,7 @@ def agent(on):
 
 
 def ceph(amount, *nodes, resources=(), placement=(), **storage):
-    nodes = [{"name": own} if isinstance(own, str) else own for own in nodes]
+    nodes = [{"name": entry} if isinstance(entry, str) else entry for entry in nodes]
     storage = {"nodes": nodes, "useAllNodes": not nodes, **storage}
     spec = {
         "resources": {"osd": cpu(amount), **dict(resources)},
@@ -170,7 +170,9 @@ def test_headlines_name_the_set_of_pods_and_the_rollout(run):
     more_mons = ceph("500m")
     more_mons["spec"]["mon"]["count"] = 3
 
-    mons, osds = (run(cluster, [own]).out for own in (more_mons, ceph("3", "small", "large")))
+    mons, osds = (
+        run(cluster, [manifest]).out for manifest in (more_mons, ceph("3", "small", "large"))
+    )
 
     assert "1 of the 3 mon pods of CephCluster default/x would not get a node" in mons
     assert "2 of the 3 osd pods of CephCluster default/x would not get a node" in osds

@@ -24,7 +24,8 @@ def reasons(answer):
     assert SECRET not in answer.out
     findings = json.loads(answer.out)["findings"]
     return [
-        (own["rule"], own["message"].partition(" is only partly checked: ")[2]) for own in findings
+        (finding["rule"], finding["message"].partition(" is only partly checked: ")[2])
+        for finding in findings
     ]
 
 

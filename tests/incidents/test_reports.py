@@ -54,7 +54,9 @@ def test_answer_names_the_reported_cause(name):
 
 
 def kind_of_first_fix(report):
-    fixes = next((own["fixes"] for own in report["explanations"]), report["creationFixes"])
+    fixes = next(
+        (explanation["fixes"] for explanation in report["explanations"]), report["creationFixes"]
+    )
     first = fixes["items"][0]
     return [first["approach"], *(step["code"] for step in first["steps"])]
 

@@ -155,7 +155,9 @@ def table_of(versions: list[str]) -> str:
     indent = " " * (len(columns) + 1)
     return _HEAD.format(
         versions=textwrap.fill(", ".join(versions), 99),
-        columns="\n".join("    ({}, {}),".format(*re.split(r"[.-]", own)[1:3]) for own in columns),
+        columns="\n".join(
+            "    ({}, {}),".format(*re.split(r"[.-]", column)[1:3]) for column in columns
+        ),
         rows="\n".join(
             textwrap.fill(" ".join([states, *gates]), 100, subsequent_indent=indent)
             for states, gates in sorted(rows.items())

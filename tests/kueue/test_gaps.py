@@ -77,7 +77,7 @@ def test_timeout_is_not_checked_for_pods_that_are_not_ready() -> None:
     starting = running("y", "q", 1, ready=False)
     result = replay(settings(), flavor(), *queue("q", 4), running("x", "q", 1), starting)
 
-    assert [own.not_checked for own in result.workloads.values()] == [
+    assert [workload.not_checked for workload in result.workloads.values()] == [
         (),
         (UncheckedPart(KueueGap.PODS_READY_TIMEOUT, "30m", decisive=False),),
     ]

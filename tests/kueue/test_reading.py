@@ -93,11 +93,11 @@ SWITCHES = {
 
 @pytest.mark.parametrize(("text", "expected"), SWITCHES.items())
 def test_settings_are_saved_with_their_meaning(text: str, expected: tuple[bool, ...]) -> None:
-    own = parse_settings(text)
-    ready = own.wait_for_pods_ready
+    parsed = parse_settings(text)
+    ready = parsed.wait_for_pods_ready
 
-    assert (own.fair_sharing is not None, ready.enable, ready.block_admission) == expected
-    assert parse_settings(trim_to_kueue_settings({KUEUE_FILE: text})[KUEUE_FILE]) == own
+    assert (parsed.fair_sharing is not None, ready.enable, ready.block_admission) == expected
+    assert parse_settings(trim_to_kueue_settings({KUEUE_FILE: text})[KUEUE_FILE]) == parsed
 
 
 @pytest.mark.parametrize("text", ["", "[", "7", "resources: 7", "fairSharing: [a]"])

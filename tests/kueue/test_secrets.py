@@ -26,14 +26,17 @@ def filled(info: types.Type, text: Callable[[str], str], field: str = "") -> Any
             pod = Objects(text).one("core.v1.Pod")
             return pod["metadata"] if cls is ObjectMeta else pod
         case types.StructType(fields=fields):
-            known = {own.encode_name: filled(own.type, text, own.name) for own in fields}
+            known = {
+                described.encode_name: filled(described.type, text, described.name)
+                for described in fields
+            }
             return {"parameters": text("beside"), **known}
         case types.VarTupleType(item_type=item):
             return [filled(item, text, field)]
         case types.DictType(value_type=item):
             return {text("beside" if field == "feature_gates" else "read"): filled(item, text)}
         case types.UnionType(types=options):
-            quantity = any(isinstance(own, types.FloatType) for own in options)
+            quantity = any(isinstance(option, types.FloatType) for option in options)
             return 1 if quantity else filled(options[0], text, field)
         case types.StrType():
             return text("beside" if field == "message" else "read")

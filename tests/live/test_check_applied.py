@@ -196,15 +196,15 @@ CASES: dict[str, tuple[list[str], list[str]]] = {
     "ordered": (TWO, [workload("StatefulSet", "x", 4, "3")]),
     "parallel": (
         TWO,
-        [workload("StatefulSet", "x", 4, "3", own={"podManagementPolicy": "Parallel"})],
+        [workload("StatefulSet", "x", 4, "3", workload_spec={"podManagementPolicy": "Parallel"})],
     ),
     "daemon": ([node("a"), node("b", "1")], [workload("DaemonSet", "x", None, "2")]),
     "job": (
         TWO,
         [
-            workload("Job", "x", None, "3", restartPolicy="Never", own={"parallelism": 3}).replace(
-                '"selector": {"matchLabels": {"app": "x"}}, ', ""
-            )
+            workload(
+                "Job", "x", None, "3", restartPolicy="Never", workload_spec={"parallelism": 3}
+            ).replace('"selector": {"matchLabels": {"app": "x"}}, ', "")
         ],
     ),
     "bare pod": (TWO, [bare("x", "9")]),

@@ -37,10 +37,10 @@ ADVANCED: Final = "asts/advanced/web"
 
 def postgres() -> list[Raw]:
     cluster = {"apiVersion": "postgresql.cnpg.io/v1", "kind": "Cluster"}
-    own = pod("pg-1", "3", on="n", owner=("Cluster", "pg"), labels={"cnpg.io/cluster": "pg"})
-    own["metadata"]["ownerReferences"][0] |= cluster
+    instance = pod("pg-1", "3", on="n", owner=("Cluster", "pg"), labels={"cnpg.io/cluster": "pg"})
+    instance["metadata"]["ownerReferences"][0] |= cluster
     spec = {"instances": 1, "env": [{"name": "PASSWORD", "value": "hunter2"}]}
-    return [{**cluster, "metadata": {"name": "pg"}, "spec": spec}, own]
+    return [{**cluster, "metadata": {"name": "pg"}, "spec": spec}, instance]
 
 
 def autoscaler_and_queue() -> list[Raw]:

@@ -130,7 +130,7 @@ def test_first_fix_makes_the_workload_ready(
     for item in objects:
         namespace.create(item)
         if item["kind"] in WORKLOADS and (change or item is not workload):
-            wait_until(lambda own=item: namespace.is_ready(own), "the setup is not Ready")  # type: ignore[misc]
+            wait_until(lambda awaited=item: namespace.is_ready(awaited), "the setup is not Ready")  # type: ignore[misc]
     if change:
         namespace.api.call("PATCH", namespace.path_of(workload), change, STATUS)
     wait_until(namespace.shows_trouble, "the mistake does not show")

@@ -46,7 +46,8 @@ def found_in(text: str) -> Found:
     parts = [*filter(None, [report["workload"]]), *report["explanations"], *report["lacking"]]
     diagnoses = [part["diagnosis"] for part in parts]
     return Found(
-        [own["code"] for own in diagnoses], [x for own in diagnoses for x in leads_of(own)]
+        [diagnosis["code"] for diagnosis in diagnoses],
+        [x for diagnosis in diagnoses for x in leads_of(diagnosis)],
     )
 
 
@@ -64,9 +65,16 @@ def grant(plane: ControlPlane, user: str, rules: list[Raw], namespace: str = "")
 def plane(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
     folder = tmp_path_factory.mktemp("troubles")
     with ControlPlane(binaries, folder, controllers=True, server_options=SERVER_OPTIONS) as running:
-        (rules,) = (own["rules"] for own in yaml.safe_load_all(RBAC.read_text()) if "rules" in own)
+        (rules,) = (
+            document["rules"]
+            for document in yaml.safe_load_all(RBAC.read_text())
+            if "rules" in document
+        )
         former = [
-            {**rule, "resources": [own for own in rule["resources"] if own != "cronjobs"]}
+            {
+                **rule,
+                "resources": [resource for resource in rule["resources"] if resource != "cronjobs"],
+            }
             for rule in rules
             if rule["resources"] != ["leases"]
         ]
@@ -86,7 +94,7 @@ def now(plane: ControlPlane) -> datetime:
 @pytest.fixture(autouse=True)
 def later(plane: ControlPlane, now: datetime, monkeypatch: pytest.MonkeyPatch) -> None:
     version = Lister.version
-    monkeypatch.setattr(Lister, "version", lambda own: (version(own)[0], f"{now:%FT%TZ}"))
+    monkeypatch.setattr(Lister, "version", lambda stored: (version(stored)[0], f"{now:%FT%TZ}"))
     monkeypatch.setenv("KUBECONFIG", str(plane.kubeconfig))
 
 
@@ -109,7 +117,7 @@ def same_answer(question: str, file: str, *options: str) -> tuple[Found, str]:
     """Return what is found live and its screen, after comparing it with the snapshot's."""
     words = ("why", *question.split(), "--no-fixes")
     live, screen = ask(*words, "-o", "json", *options), ask(*words, *options).out
-    assert (live.code, live.err.count("note:")) == (0, any("=in-" in own for own in options))
+    assert (live.code, live.err.count("note:")) == (0, any("=in-" in option for option in options))
     assert SECRET not in live.out + screen
     assert found_in(ask(*words, "-o", "json", "-f", file).out) == found_in(live.out)
     return found_in(live.out), flat(screen)
@@ -177,7 +185,7 @@ def test_snapshot_keeps_the_refusals_of_all_namespaces(saved: Callable[..., str]
     policy = ask("why", "deploy/policy/web", "-f", saved("as built")).out
     items = json.loads(Path(saved("as built")).read_text())["items"]
 
-    assert {own["metadata"]["namespace"] for own in items if own.get("reason")} >= {*REFUSED}
+    assert {item["metadata"]["namespace"] for item in items if item.get("reason")} >= {*REFUSED}
     assert found.codes.count("priority-class-missing") == len(REFUSED)
     assert f"{REFUSED[0]}/db and {len(REFUSED) - 1} more" in screen
     assert "ValidatingAdmissionPolicy needs-team" in flat(policy)
@@ -234,7 +242,9 @@ def test_former_role_gives_the_same_diagnoses_without_a_note(
 
 
 def test_missing_right_is_named_where_it_would_have_helped(saved: Callable[..., str]) -> None:
-    cron_job, ledger = (ask("why", own, FORMER) for own in ("cronjob/report", "ledger/branch"))
+    cron_job, ledger = (
+        ask("why", target, FORMER) for target in ("cronjob/report", "ledger/branch")
+    )
     stated = json.loads(Path(saved("as built", FORMER)).read_text())["metadata"]["annotations"]
 
     assert "CronJob cron/report has 3 Pending pods" in cron_job.out

@@ -88,7 +88,8 @@ def test_event_gives_the_same_diagnosis_live_and_from_the_snapshot(
         api.create("/api/v1/namespaces/events/events", {"metadata": {"name": "web.1"}, **event})
         ask("snapshot", str(file), *live)
         answers = [
-            ask("why", "events/web", "-o", "json", *own)[1] for own in (live, ("-f", str(file)))
+            ask("why", "events/web", "-o", "json", *source)[1]
+            for source in (live, ("-f", str(file)))
         ]
     finally:
         api.call("DELETE", f"{pods}?gracePeriodSeconds=0")

@@ -98,8 +98,8 @@ def test_fix_names_the_helm_release(
     marks = {"meta.helm.sh/release-name": "shop", "meta.helm.sh/release-namespace": "default"}
     labels = {"app": "cart"}
     template = {"metadata": {"labels": labels}, "spec": spec("5")}
-    own = {"selector": {"matchLabels": labels}, "template": template}
-    item = {"metadata": {"name": "cart", "annotations": marks}, "spec": own}
+    workload_spec = {"selector": {"matchLabels": labels}, "template": template}
+    item = {"metadata": {"name": "cart", "annotations": marks}, "spec": workload_spec}
     uid = create(f"{APPS}/statefulsets", item)["metadata"]["uid"]
     owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "cart", "uid": uid}
     metadata = {

@@ -139,12 +139,12 @@ def _field_docstrings(module: str) -> dict[str, dict[str, str]]:
     texts: dict[str, dict[str, str]] = {}
     for definition in ast.walk(tree):
         if isinstance(definition, ast.ClassDef):
-            own = texts.setdefault(definition.name, {})
+            known = texts.setdefault(definition.name, {})
             for field, below in zip(definition.body, definition.body[1:], strict=False):
                 match field, below:
                     case (
                         ast.AnnAssign(target=ast.Name(id=name)),
                         ast.Expr(value=ast.Constant(value=str(text))),
                     ):
-                        own[name] = _text(text)
+                        known[name] = _text(text)
     return texts

@@ -13,8 +13,8 @@ ROUTED = {"trafficRouting": {"smi": {}}, "stableService": "web", "canaryService"
 
 def canary(*steps: int | Raw, **more: Any) -> Raw:
     """A canary strategy; a number stands for a setWeight step."""
-    own = [{"setWeight": step} if isinstance(step, int) else step for step in steps]
-    return {"canary": {"steps": own, **more}}
+    written = [{"setWeight": step} if isinstance(step, int) else step for step in steps]
+    return {"canary": {"steps": written, **more}}
 
 
 def template(cpu: str, image: str = "app:1") -> Raw:
@@ -46,14 +46,14 @@ def replica_set(name: str, cpu: str, *nodes: str, image: str = "app:1", **more: 
     return [item, *pods]
 
 
-def rollout(strategy: Raw, cpu: str, *nodes: str, **own: Any) -> list[Raw]:
+def rollout(strategy: Raw, cpu: str, *nodes: str, **fields: Any) -> list[Raw]:
     """The Rollout web at rest, with a Ready pod on each of these nodes."""
     spec = {"replicas": len(nodes), "selector": {"matchLabels": {"app": "web"}}}
     item = {
         "apiVersion": "argoproj.io/v1alpha1",
         "kind": "Rollout",
         "metadata": {"name": "web", "namespace": "default", "uid": "web"},
-        "spec": {**spec, "template": template(cpu), "strategy": copy.deepcopy(strategy), **own},
+        "spec": {**spec, "template": template(cpu), "strategy": copy.deepcopy(strategy), **fields},
         "status": {"stableRS": "old", "currentPodHash": "old"},
     }
     return [item, *replica_set("old", cpu, *nodes)]
@@ -77,10 +77,10 @@ def with_workload_ref(objects: list[Raw], *nodes: str, **reference: Any) -> list
         "name": "web",
         **reference,
     }
-    source, own, *pods = deployment("web", cpu, *nodes)
+    source, old_set, *pods = deployment("web", cpu, *nodes)
     del source["spec"]["template"]["spec"]["priority"]
-    own["metadata"]["name"] = "web-own"
+    old_set["metadata"]["name"] = "web-own"
     for number, each in enumerate(pods):
         each["metadata"] |= {"name": f"web-own-{number}", "uid": f"own-{number}"}
         each["metadata"]["ownerReferences"][0]["name"] = "web-own"
-    return [*objects, source, own, *pods]
+    return [*objects, source, old_set, *pods]

@@ -100,7 +100,7 @@ def _workload(
     replicas: int,
     *,
     cpu: str,
-    own: Raw | None = None,
+    workload_spec: Raw | None = None,
     more: Raw | None = None,
 ) -> Raw:
     template = {"metadata": {"labels": {"app": name}}, "spec": spec(cpu, **(more or {}))}
@@ -112,17 +112,19 @@ def _workload(
             "replicas": replicas,
             "selector": {"matchLabels": {"app": name}},
             "template": template,
-            **(own or {}),
+            **(workload_spec or {}),
         },
     }
 
 
 def stateful_set(
-    name: str, cpu: str, *nodes: str, own: Raw | None = None, **more: Any
+    name: str, cpu: str, *nodes: str, workload_spec: Raw | None = None, **more: Any
 ) -> list[Raw]:
     """A set with a Ready pod on each of these nodes; an empty name leaves its pod waiting."""
     revision = f"{name}-old"
-    item = _workload("StatefulSet", name, len(nodes), cpu=cpu, own=own, more=dict(more))
+    item = _workload(
+        "StatefulSet", name, len(nodes), cpu=cpu, workload_spec=workload_spec, more=dict(more)
+    )
     item["status"] = {"currentRevision": revision, "updateRevision": revision}
     labels = {"app": name, "controller-revision-hash": revision}
     return [
@@ -134,9 +136,13 @@ def stateful_set(
     ]
 
 
-def deployment(name: str, cpu: str, *nodes: str, own: Raw | None = None, **more: Any) -> list[Raw]:
+def deployment(
+    name: str, cpu: str, *nodes: str, workload_spec: Raw | None = None, **more: Any
+) -> list[Raw]:
     """A Deployment whose one ReplicaSet has a Ready pod on each of these nodes."""
-    item = _workload("Deployment", name, len(nodes), cpu=cpu, own=own, more=dict(more))
+    item = _workload(
+        "Deployment", name, len(nodes), cpu=cpu, workload_spec=workload_spec, more=dict(more)
+    )
     replica_set = _workload("ReplicaSet", f"{name}-old", len(nodes), cpu=cpu, more=dict(more))
     replica_set["spec"]["template"] = item["spec"]["template"]
     replica_set["metadata"]["ownerReferences"] = [
@@ -154,9 +160,9 @@ def deployment(name: str, cpu: str, *nodes: str, own: Raw | None = None, **more:
     ]
 
 
-def daemon_set(name: str, cpu: str, *nodes: str, own: Raw | None = None) -> list[Raw]:
+def daemon_set(name: str, cpu: str, *nodes: str, workload_spec: Raw | None = None) -> list[Raw]:
     """A DaemonSet with a Ready pod on each of these nodes."""
-    item = _workload("DaemonSet", name, 0, cpu=cpu, own=own)
+    item = _workload("DaemonSet", name, 0, cpu=cpu, workload_spec=workload_spec)
     del item["spec"]["replicas"]
     item["status"] = {"desiredNumberScheduled": len(nodes)}
     labels = {"app": name, "controller-revision-hash": "old"}
@@ -232,10 +238,10 @@ def rolled(
 
 
 def drained(
-    snapshot: Snapshot, *names: str, replacement: Replacement | None = None, **own: Any
+    snapshot: Snapshot, *names: str, replacement: Replacement | None = None, **flags: Any
 ) -> SimulatedMaintenance:
-    """These nodes drained, or upgraded; `own`: options of kubectl drain."""
-    options = DrainOptions(**{"ignore_daemonsets": True, "delete_emptydir_data": True, **own})
+    """These nodes drained, or upgraded; `flags`: options of kubectl drain."""
+    options = DrainOptions(**{"ignore_daemonsets": True, "delete_emptydir_data": True, **flags})
     plane = control_plane(scheduler())
     return Maintenance(plane, snapshot, names, options, replacement, TIMING).simulate()
 

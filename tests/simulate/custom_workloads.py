@@ -24,9 +24,13 @@ def _owned(item: Raw, owner: Raw) -> Raw:
     return item
 
 
-def clone_set(cpu: str, *nodes: str, own: Raw | None = None, **strategy: Any) -> list[Raw]:
+def clone_set(
+    cpu: str, *nodes: str, workload_spec: Raw | None = None, **strategy: Any
+) -> list[Raw]:
     """CloneSet web with a Ready pod on each node; an empty name leaves its pod waiting."""
-    item, *pods = stateful_set("web", cpu, *nodes, own={"updateStrategy": strategy, **(own or {})})
+    item, *pods = stateful_set(
+        "web", cpu, *nodes, workload_spec={"updateStrategy": strategy, **(workload_spec or {})}
+    )
     item.update(apiVersion=f"{_KRUISE}/v1alpha1", kind="CloneSet")
     for number, each in enumerate(pods):
         each["metadata"]["name"] = f"web-x{number}k7q"
@@ -35,17 +39,21 @@ def clone_set(cpu: str, *nodes: str, own: Raw | None = None, **strategy: Any) ->
 
 def advanced_set(cpu: str, *nodes: str, parallel: bool = False, **rolling: Any) -> list[Raw]:
     """OpenKruise's StatefulSet web with a Ready pod on each of these nodes."""
-    own = {
+    workload_spec = {
         "podManagementPolicy": "Parallel" if parallel else "OrderedReady",
         "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": rolling},
     }
-    item, *pods = stateful_set("web", cpu, *nodes, own=own)
+    item, *pods = stateful_set("web", cpu, *nodes, workload_spec=workload_spec)
     item["apiVersion"] = f"{_KRUISE}/v1beta1"
     return [item, *(_owned(each, item) for each in pods)]
 
 
 def leader_worker_set(
-    cpu: str, *groups: tuple[str, ...], leader_cpu: str = "", own: Raw | None = None, **rolling: Any
+    cpu: str,
+    *groups: tuple[str, ...],
+    leader_cpu: str = "",
+    workload_spec: Raw | None = None,
+    **rolling: Any,
 ) -> list[Raw]:
     """LeaderWorkerSet web and its StatefulSets.
 
@@ -62,13 +70,15 @@ def leader_worker_set(
             "replicas": len(groups),
             "leaderWorkerTemplate": templates,
             "rolloutStrategy": {"type": "RollingUpdate", "rollingUpdateConfiguration": rolling},
-            **(own or {}),
+            **(workload_spec or {}),
         },
     }
     shared = {NAME_LABEL: "web", TEMPLATE_REVISION_LABEL: "6f9d8c7b5"}
 
     def stored_set(name: str, size: int, cpu: str, labels: Raw, owner: Raw) -> Raw:
-        stored = stateful_set(name, cpu, *[""] * size, own={"podManagementPolicy": "Parallel"})[0]
+        stored = stateful_set(
+            name, cpu, *[""] * size, workload_spec={"podManagementPolicy": "Parallel"}
+        )[0]
         stored["metadata"]["labels"] = labels
         stored["spec"]["template"]["metadata"]["labels"].update(labels)
         return _owned(stored, owner)
@@ -118,5 +128,5 @@ def with_claims(objects: list[Raw]) -> list[Raw]:
 def steps_of(rollout: SimulatedRollout, *codes: str) -> list[str]:
     """What happens to the workload's pods, such as "deleted web-1"."""
     codes = codes or ("created", "ready", "deleted", "updated-in-place")
-    own = (event for event in rollout.events if event.workload == rollout.owner)
-    return [f"{event.code} {event.pod.pod.name}" for event in own if event.code in codes]
+    of_rollout = (event for event in rollout.events if event.workload == rollout.owner)
+    return [f"{event.code} {event.pod.pod.name}" for event in of_rollout if event.code in codes]

@@ -56,9 +56,9 @@ def strimzi(
 
 
 def _labelled_set(
-    name: str, cpu: str, nodes: tuple[str, ...], labels: Mapping[str, str], own: Raw
+    name: str, cpu: str, nodes: tuple[str, ...], labels: Mapping[str, str], workload_spec: Raw
 ) -> list[Raw]:
-    item, *pods = stateful_set(name, cpu, *nodes, own=own)
+    item, *pods = stateful_set(name, cpu, *nodes, workload_spec=workload_spec)
     for metadata in (item["spec"]["template"]["metadata"], *(each["metadata"] for each in pods)):
         metadata["labels"] = {**metadata["labels"], **labels}
     return [item, *pods]
@@ -71,8 +71,8 @@ def eck(name: str, cpu: str, *nodes: str, node_set: str = "data", roles: str = "
         f"{ECK}/node-master": "false",
         **{f"{ECK}/node-{role}": "true" for role in roles.split()},
     }
-    own = {"podManagementPolicy": "Parallel", "updateStrategy": {"type": "OnDelete"}}
-    item, *pods = _labelled_set(f"{name}-es-{node_set}", cpu, nodes, labels, own)
+    workload_spec = {"podManagementPolicy": "Parallel", "updateStrategy": {"type": "OnDelete"}}
+    item, *pods = _labelled_set(f"{name}-es-{node_set}", cpu, nodes, labels, workload_spec)
     return [owned(item, f"{ECK}/v1", "Elasticsearch", name), *pods]
 
 
@@ -85,14 +85,16 @@ def zalando(name: str, cpu: str, *nodes: str, primary: int = 0) -> list[Raw]:
 
 
 def prometheus(name: str, cpu: str, *nodes: str, shard: str = "") -> list[Raw]:
-    own = {"podManagementPolicy": "Parallel"}
-    item, *pods = stateful_set(f"prometheus-{name}{shard}", cpu, *nodes, own=own)
+    workload_spec = {"podManagementPolicy": "Parallel"}
+    item, *pods = stateful_set(
+        f"prometheus-{name}{shard}", cpu, *nodes, workload_spec=workload_spec
+    )
     return [owned(item, "monitoring.coreos.com/v1", "Prometheus", name), *pods]
 
 
 def rabbitmq(name: str, cpu: str, *nodes: str) -> list[Raw]:
-    own = {"podManagementPolicy": "Parallel"}
-    item, *pods = stateful_set(f"{name}-server", cpu, *nodes, own=own)
+    workload_spec = {"podManagementPolicy": "Parallel"}
+    item, *pods = stateful_set(f"{name}-server", cpu, *nodes, workload_spec=workload_spec)
     return [owned(item, "rabbitmq.com/v1beta1", "RabbitmqCluster", name), *pods]
 
 

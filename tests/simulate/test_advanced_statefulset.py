@@ -70,8 +70,8 @@ def test_fix_reaches_a_pending_pod_only_if_parallel_and_no_ready_pod_is_before_i
 
 
 def test_update_in_place_needs_no_room():
-    own = advanced_set("5", "n1", "n2", podUpdatePolicy="InPlaceOnly")
-    rollout = rolled(cluster(NODES, own, pod("report", "5")))
+    in_place = advanced_set("5", "n1", "n2", podUpdatePolicy="InPlaceOnly")
+    rollout = rolled(cluster(NODES, in_place, pod("report", "5")))
 
     assert steps_of(rollout) == [
         *("updated-in-place web-1", "ready web-1", "updated-in-place web-0", "ready web-0")

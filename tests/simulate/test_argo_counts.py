@@ -90,11 +90,11 @@ SYNCS = [
 @pytest.mark.parametrize(("numbers", "new", "stable", "settings", "expected"), SYNCS)
 def test_next_sizes_have_upstreams_figures(numbers, new, stable, settings, expected):
     replicas, weight, surge, unavailable = numbers
-    own = {**settings, "maxSurge": surge, "maxUnavailable": unavailable}
-    state = {key: own.pop(key) for key in ("older", "abort", "promote_full") if key in own}
-    step = {"setWeight": weight, "setCanaryScale": own.pop("scale", None)}
-    own |= ROUTED if own.pop("routed", False) else {}
-    moment = moment_of(canary(step, **own), replicas, new, stable, **state)
+    stated = {**settings, "maxSurge": surge, "maxUnavailable": unavailable}
+    state = {key: stated.pop(key) for key in ("older", "abort", "promote_full") if key in stated}
+    step = {"setWeight": weight, "setCanaryScale": stated.pop("scale", None)}
+    stated |= ROUTED if stated.pop("routed", False) else {}
+    moment = moment_of(canary(step, **stated), replicas, new, stable, **state)
 
     assert canary_counts(moment, None) == expected
 

@@ -207,10 +207,10 @@ def test_new_rollout_takes_over_the_room_of_its_deployment(scale_down, problems,
 
 
 def test_check_rolls_out_a_changed_rollout_and_a_changed_referenced_deployment(write, screen):
-    own = rollout(canary(25, **ROUTED), "1", *"abc")
-    referring = with_workload_ref(copy.deepcopy(own))
+    routed = rollout(canary(25, **ROUTED), "1", *"abc")
+    referring = with_workload_ref(copy.deepcopy(routed))
 
-    for objects, index in ((own, 0), (referring, -2)):
+    for objects, index in ((routed, 0), (referring, -2)):
         changed = manifest(objects[index])
         assert "No problems" in screen(objects, "check", write([changed]))
         changed["spec"]["template"] = template("1500m")
@@ -315,15 +315,15 @@ def test_priority_that_evicts_the_active_pods_is_no_fix(report):
 @pytest.mark.parametrize("kept_out_by", ["selector", "taint"])
 def test_new_node_is_like_one_that_the_pods_may_use(kept_out_by, write):
     objects = rollout(blue_green(), "2", "b")
-    other, own = node("a", "2"), node("b", "2")
+    other, its_node = node("a", "2"), node("b", "2")
     if kept_out_by == "taint":
         other["spec"] = {"taints": [{"key": "nvidia.com/gpu", "effect": "NoSchedule"}]}
     else:
-        own["metadata"]["labels"]["pool"] = "web"
+        its_node["metadata"]["labels"]["pool"] = "web"
         objects[0]["spec"]["template"]["spec"]["nodeSelector"] = {"pool": "web"}
     objects[0]["spec"]["replicas"] = 2
 
-    _, out, _ = ask(*UPDATE, "-f", write([other, own, *objects]), "--complete")
+    _, out, _ = ask(*UPDATE, "-f", write([other, its_node, *objects]), "--complete")
 
     assert "nodes like b " in flat(out)
 

@@ -70,8 +70,8 @@ NODES = (node("n1", "2"), node("n2", "8"))
 """A second pod of 2 cpu only fits n2."""
 
 
-def _web(own: Raw, *nodes: str, **more: Any) -> list[Raw]:
-    return deployment("web", "2", *(nodes or ("n1",)), own=own, **USES, **more)
+def _web(workload_spec: Raw, *nodes: str, **more: Any) -> list[Raw]:
+    return deployment("web", "2", *(nodes or ("n1",)), workload_spec=workload_spec, **USES, **more)
 
 
 STOPS = {"a csi volume": CSI, "an old in-tree volume": {"awsElasticBlockStore": {"volumeID": "1"}}}

@@ -77,12 +77,14 @@ def test_rollout_is_not_proved_if_a_pending_pod_fits_after_several_deletions() -
 
 
 def test_surging_rollout_is_proved_only_with_capacity_for_one_more_pod() -> None:
-    own = {
+    workload_spec = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     }
 
-    assert not _proved(cluster(*TWO, deployment("web", "3", "n1", "n2", own=own)))
-    assert _proved(cluster(*TWO, deployment("web", "3", "n1", own=own)))
+    assert not _proved(
+        cluster(*TWO, deployment("web", "3", "n1", "n2", workload_spec=workload_spec))
+    )
+    assert _proved(cluster(*TWO, deployment("web", "3", "n1", workload_spec=workload_spec)))
 
 
 def test_rollout_is_not_proved_if_a_new_pod_would_fit() -> None:

@@ -58,11 +58,13 @@ def others(rollout: SimulatedRollout) -> dict[str, str]:
 def clusters(draw: st.DrawFn) -> list[Raw]:
     names = NAMES[: draw(st.integers(2, 7))]
     nodes = [node(name, draw(st.sampled_from(["2", "3", "4", "4", "4"]))) for name in names]
-    own = {
+    workload_spec = {
         "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": draw(st.sampled_from(LIMITS))},
         "minReadySeconds": draw(st.sampled_from([0, 7])),
     }
-    agents = daemon_set("agent", "1", *names[draw(st.integers(0, 1)) :], own=own)
+    agents = daemon_set(
+        "agent", "1", *names[draw(st.integers(0, 1)) :], workload_spec=workload_spec
+    )
     oddity = draw(st.sampled_from(["", "", "", "NoSchedule", "NoExecute", "down", "finalizer"]))
     if oddity.startswith("No"):
         nodes[-1]["spec"] = {"taints": [{"key": "own", "effect": oddity}]}
@@ -98,8 +100,8 @@ def test_nothing_but_the_rollout_happens_after_its_end_is_certain(
 
 @pytest.mark.parametrize("limits", LIMITS)
 def test_daemonset_is_not_simulated_on_every_node(limits: Raw) -> None:
-    own = {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": limits}}
-    objects = [*map(node, NAMES), *daemon_set("agent", "1", *NAMES, own=own)]
+    workload_spec = {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": limits}}
+    objects = [*map(node, NAMES), *daemon_set("agent", "1", *NAMES, workload_spec=workload_spec)]
 
     certain, short, whole = both_ways(objects, "2")
 

@@ -39,9 +39,9 @@ EARLY = {"early": True}
 def sized(
     replicas, partition=None, unavailable=None, surge=None, *, pace=None, paused=False, early=False
 ):
-    own = {"replicas": replicas, "scaleStrategy": {"maxUnavailable": pace}}
+    workload_spec = {"replicas": replicas, "scaleStrategy": {"maxUnavailable": pace}}
     limits = {"partition": partition, "maxUnavailable": unavailable, "maxSurge": surge}
-    (item,) = clone_set("1", own=own, paused=paused, **limits)
+    (item,) = clone_set("1", workload_spec=workload_spec, paused=paused, **limits)
     item["metadata"]["labels"] = {REPLACES_EARLY_LABEL: str(early).lower()}
     return workload(cluster(item), "web")
 
@@ -378,7 +378,7 @@ def test_partition_above_the_old_pods_states_the_gate_for_rollbacks(replicas, pa
 
 @pytest.mark.parametrize("partition", ["90%", 2])
 def test_pod_in_preparing_update_states_the_gate_that_would_count_it_as_new(partition):
-    objects = clone_set(*THREE, own={"replicas": 4}, type=IN_PLACE, partition=partition)
+    objects = clone_set(*THREE, workload_spec={"replicas": 4}, type=IN_PLACE, partition=partition)
     report = upgrade(cluster(NODES, hooked(objects, "inPlaceUpdate", "PreparingUpdate")), "web")
 
     assert any("(PreparingUpdateAsUpdate is off)" in each for each in report.warnings)
@@ -399,8 +399,10 @@ def test_recreated_pod_loses_its_claim():
 
 @pytest.mark.parametrize(("disabled", "reused"), [(False, True), (True, False)])
 def test_evicted_pod_returns_with_its_name_and_claim_unless_reuse_is_off(disabled, reused):
-    own = {"scaleStrategy": {"disablePVCReuse": disabled}}
-    world = drained(cluster(NODES, with_claims(clone_set("1", "n1", own=own))), "n1").world
+    workload_spec = {"scaleStrategy": {"disablePVCReuse": disabled}}
+    world = drained(
+        cluster(NODES, with_claims(clone_set("1", "n1", workload_spec=workload_spec))), "n1"
+    ).world
 
     (live,) = world.store.pods.values()
     assert (live.node, live.ready, live.pod.name == "web-x0k7q") == ("n2", True, reused)

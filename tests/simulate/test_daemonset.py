@@ -47,7 +47,7 @@ def _quota(pods: int) -> Raw:
 
 
 def test_surge_pod_of_an_intermediate_revision_is_deleted() -> None:
-    snapshot = cluster(node("n1"), daemon_set("web", "3", "n1", own=SURGE))
+    snapshot = cluster(node("n1"), daemon_set("web", "3", "n1", workload_spec=SURGE))
 
     rollout = rolled(snapshot, _step(snapshot, "second"), _step(snapshot, "third"))
 
@@ -56,7 +56,7 @@ def test_surge_pod_of_an_intermediate_revision_is_deleted() -> None:
 
 
 def test_old_pod_stays_beside_its_unready_replacement_only_while_it_is_ready() -> None:
-    snapshot = cluster(node("n1"), daemon_set("web", "1", "n1", own=SURGE))
+    snapshot = cluster(node("n1"), daemon_set("web", "1", "n1", workload_spec=SURGE))
 
     rollout = rolled(
         snapshot, _step(snapshot, "second"), _step(snapshot, "third"), never_ready=True
@@ -77,23 +77,23 @@ def test_a_node_that_is_no_longer_selected_loses_its_pod() -> None:
 
 
 def test_the_rolling_step_waits_while_a_quota_refuses_a_pod_elsewhere() -> None:
-    own = {
+    workload_spec = {
         "updateStrategy": {
             "type": "RollingUpdate",
             "rollingUpdate": {"maxSurge": 0, "maxUnavailable": 2},
         }
     }
     nodes = [node("n1"), node("n2")]
-    snapshot = cluster(*nodes, _quota(1), daemon_set("web", "3", "n2", own=own))
+    snapshot = cluster(*nodes, _quota(1), daemon_set("web", "3", "n2", workload_spec=workload_spec))
 
     rollout = rolled(snapshot)
 
     assert _deleted(rollout) == []
 
 
-def _on_nodes(count: int, own: Raw | None = None) -> Snapshot:
+def _on_nodes(count: int, workload_spec: Raw | None = None) -> Snapshot:
     names = [f"n{number}" for number in range(count)]
-    return cluster(*map(node, names), daemon_set("web", "1", *names, own=own))
+    return cluster(*map(node, names), daemon_set("web", "1", *names, workload_spec=workload_spec))
 
 
 @pytest.mark.parametrize("min_ready_seconds", [0, 7])

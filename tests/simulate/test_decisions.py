@@ -36,12 +36,12 @@ class Checked(Decisions):
         decisions = self.remembered.session(pods, cluster)
         for view in pods:
             decision = decisions[view.key]
-            own = self.scheduler.attempt(view, cluster, every_rule=False)
-            assert decision.winners == own.winners
+            uncached = self.scheduler.attempt(view, cluster, every_rule=False)
+            assert decision.winners == uncached.winners
             if not decision.winners:
-                assert decision.rejected_by == rejecting_plugins(own)
-                assert decision.causes == node_counts_by_cause(own)
-                assert _evicted(decision.preemption) == _evicted(own.preemption)
+                assert decision.rejected_by == rejecting_plugins(uncached)
+                assert decision.causes == node_counts_by_cause(uncached)
+                assert _evicted(decision.preemption) == _evicted(uncached.preemption)
         return decisions
 
 

@@ -25,9 +25,11 @@ def _nodes(count: int, cpu: str = "4") -> list[Raw]:
     return [node(f"n{i}", cpu) for i in range(count)]
 
 
-def _snapshot(size: int, own: Raw, spare: int = 0) -> Snapshot:
+def _snapshot(size: int, workload_spec: Raw, spare: int = 0) -> Snapshot:
     names = [f"n{i}" for i in range(size)]
-    return cluster(_nodes(size + spare), deployment("web", "3", *names, own=own))
+    return cluster(
+        _nodes(size + spare), deployment("web", "3", *names, workload_spec=workload_spec)
+    )
 
 
 def _running(rollout: SimulatedRollout) -> list[bool]:
@@ -68,7 +70,7 @@ def test_a_paused_deployment_is_held() -> None:
 
 
 def test_old_pods_that_are_not_ready_go_first() -> None:
-    item = deployment("web", "3", "n0", "n1", "n2", own=_rolling(0, 1))
+    item = deployment("web", "3", "n0", "n1", "n2", workload_spec=_rolling(0, 1))
     item[-2]["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
 
     rollout = rolled(cluster(_nodes(3), item))

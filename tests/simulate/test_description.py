@@ -77,8 +77,8 @@ def test_undoing_a_daemon_set_needs_no_deletion_by_hand() -> None:
 
 
 def test_every_pending_pod_is_reported_once_even_without_uids() -> None:
-    own = {"podManagementPolicy": "Parallel", "updateStrategy": {"type": "OnDelete"}}
-    web = stateful_set("web", "3", "", "", own=own)
+    workload_spec = {"podManagementPolicy": "Parallel", "updateStrategy": {"type": "OnDelete"}}
+    web = stateful_set("web", "3", "", "", workload_spec=workload_spec)
     for raw in web[1:]:
         raw["metadata"]["uid"] = ""
     snapshot = cluster(node("n1"), pod("full", "2", on="n1"), stateful_set("db", "1", "n1"), web)

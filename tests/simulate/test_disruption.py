@@ -50,8 +50,8 @@ def _stuck(kind: Any, **rule: Any) -> SimulatedRollout:
 
 def _no_surge(name: str, cpu: str, *nodes: str) -> list[Raw]:
     rolling = {"maxSurge": 0, "maxUnavailable": 1}
-    own = {"strategy": {"type": "RollingUpdate", "rollingUpdate": rolling}}
-    return deployment(name, cpu, *nodes, own=own)
+    workload_spec = {"strategy": {"type": "RollingUpdate", "rollingUpdate": rolling}}
+    return deployment(name, cpu, *nodes, workload_spec=workload_spec)
 
 
 @pytest.mark.parametrize(

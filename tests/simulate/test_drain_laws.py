@@ -48,8 +48,8 @@ def clusters(draw: Any) -> Snapshot:
         cpu = draw(st.integers(1, 3))
         used.update({home: cpu * count for home, count in Counter(homes).items()})
         if name == "db":
-            own = {"podManagementPolicy": "Parallel"}
-            parts.append(stateful_set(name, str(cpu), *homes, own=own))
+            workload_spec = {"podManagementPolicy": "Parallel"}
+            parts.append(stateful_set(name, str(cpu), *homes, workload_spec=workload_spec))
         else:
             parts.append(deployment(name, str(cpu), *homes))
         if draw(st.integers(0, 3)):

@@ -184,7 +184,7 @@ def critical(*nodes: str, marked: bool = True, has_owner: bool = False, **limit:
 
 
 @pytest.mark.parametrize(
-    ("own", "refused"),
+    ("settings", "refused"),
     [
         ({}, [1]),
         ({"count": 0}, []),
@@ -195,17 +195,17 @@ def critical(*nodes: str, marked: bool = True, has_owner: bool = False, **limit:
     ids=["default", "disabled", "other name", "over all pods, synchronous", "with an owner"],
 )
 def test_zalando_primary_leaves_under_each_budget_of_upstreams_test(
-    own: Any, refused: list[int]
+    settings: Any, refused: list[int]
 ) -> None:
     """The figures of TestGeneratePodDisruptionBudget, for three instances."""
-    got = answer(spilo("n1", "n2", "n3", **own), "simulate-drain n1")
+    got = answer(spilo("n1", "n2", "n3", **settings), "simulate-drain n1")
 
     assert (got.outcome, got.ready("StatefulSet default/db")) == ("completes", (3, 2, 3))
     assert [each["needed"] for each in got.report["worst"]["budgets"]] == refused
 
 
 @pytest.mark.parametrize(
-    ("own", "waits"),
+    ("settings", "waits"),
     [
         ({"maxUnavailable": 0}, True),
         ({"maxUnavailable": 0, "has_owner": True}, True),
@@ -215,9 +215,9 @@ def test_zalando_primary_leaves_under_each_budget_of_upstreams_test(
     ],
     ids=["default", "with an owner", "disabled", "no operation", "before 2.0"],
 )
-def test_zalando_keeps_all_pods_during_a_critical_operation(own: Any, waits: bool) -> None:
+def test_zalando_keeps_all_pods_during_a_critical_operation(settings: Any, waits: bool) -> None:
     """The first three are the figures of TestGeneratePodDisruptionBudget for the second budget."""
-    got = answer(critical("n1", "n2", "n3", **own), "simulate-drain n2")
+    got = answer(critical("n1", "n2", "n3", **settings), "simulate-drain n2")
 
     assert (got.outcome, got.commands) == (("at-risk", [""]) if waits else ("completes", []))
     assert ("critical operation" in got.text, "numberOfInstances" in got.text) == (waits, False)
@@ -315,9 +315,9 @@ def test_eck_health_is_inferred_only_if_the_status_lacks_it(health: str, told: s
 
 
 def test_green_health_is_no_hope_for_a_pod_with_a_second_budget() -> None:
-    own = budget_over("own", {f"{ECK}/cluster-name": "es"}, maxUnavailable=1)
+    custom = budget_over("own", {f"{ECK}/cluster-name": "es"}, maxUnavailable=1)
     nodes = eck("es", "1", "n1", "n2", "n3", roles="master data")
-    got = answer([*search(3, nodes), own], "simulate-drain n1")
+    got = answer([*search(3, nodes), custom], "simulate-drain n1")
 
     assert got.outcome == "stuck"
     assert "2 PodDisruptionBudgets cover the same pod" in got.text

@@ -30,10 +30,10 @@ CASES = {
 @pytest.mark.parametrize("kind", [deployment, stateful_set])
 @pytest.mark.parametrize("code", CASES)
 def test_lost_pod_is_told_with_its_refusal(code: str, kind) -> None:
-    own, objects, named = CASES[code]
+    extra, objects, named = CASES[code]
 
     told = answer(
-        [pool("ab"), kind("web", "1", "n1", "n2", "n2", **own), objects], "simulate-drain n1"
+        [pool("ab"), kind("web", "1", "n1", "n2", "n2", **extra), objects], "simulate-drain n1"
     )
 
     (row,) = told.report["worst"]["workloads"]

@@ -48,8 +48,8 @@ def clusters(draw: Any) -> Snapshot:
         homes = names
         web = daemon_set("web", cpu, *names)
     else:
-        own = {"podManagementPolicy": "Parallel"} if kind == "parallel" else {}
-        web = stateful_set("web", cpu, *homes, own=own, priority=priority)
+        workload_spec = {"podManagementPolicy": "Parallel"} if kind == "parallel" else {}
+        web = stateful_set("web", cpu, *homes, workload_spec=workload_spec, priority=priority)
     beside = [
         pod(f"beside-{i}", draw(CPUS), on=draw(st.sampled_from(names)))
         for i in range(draw(st.integers(0, 3)))

@@ -81,7 +81,9 @@ def test_partition_keeps_the_lower_groups():
     ("policy", "has_worker"), [("LeaderCreated", True), ("LeaderReady", False)]
 )
 def test_startup_policy_decides_whether_a_pending_leader_has_workers(policy, has_worker):
-    held = cluster(nodes(2), leader_worker_set("3", GROUPS[0], own={"startupPolicy": policy}))
+    held = cluster(
+        nodes(2), leader_worker_set("3", GROUPS[0], workload_spec={"startupPolicy": policy})
+    )
     rollout = rolled(held, with_requests(workload(held, "web"), "", {"cpu": "5"}))
 
     assert places(rollout) == {"web-0": "", **({"web-0-1": ""} if has_worker else {})}
@@ -132,9 +134,13 @@ def test_refused_surge_leader_keeps_the_old_leaders():
 @pytest.mark.parametrize(("count", "is_proposed"), [(6, False), (10, True)])
 def test_lower_request_is_proposed_only_if_surge_groups_cannot_take_the_nodes(count, is_proposed):
     objects = leader_worker_set(
-        "5", *[("", "")] * 3, own={"startupPolicy": "LeaderReady"}, maxSurge=2, maxUnavailable=1
+        "5",
+        *[("", "")] * 3,
+        workload_spec={"startupPolicy": "LeaderReady"},
+        maxSurge=2,
+        maxUnavailable=1,
     )
-    leaders = [own for own in objects if own["metadata"]["name"].count("-") < 2]
+    leaders = [item for item in objects if item["metadata"]["name"].count("-") < 2]
     question = WhyQuestion("default/web-0", with_fixes=True)
 
     report = why(cluster(nodes(count), leaders, version="1.34"), question, choice("1.34"))

@@ -13,7 +13,7 @@ def _step(snapshot: Snapshot, image: str) -> Rollable:
 
 
 def test_pods_that_a_later_step_adds_are_not_ready_either() -> None:
-    web = stateful_set("web", "3", "n1", own={"podManagementPolicy": "Parallel"})
+    web = stateful_set("web", "3", "n1", workload_spec={"podManagementPolicy": "Parallel"})
     snapshot = cluster(node("n1"), node("n2"), web)
     broken = _step(snapshot, "app:bad")
     assert isinstance(broken, StatefulSet)

@@ -66,8 +66,8 @@ def search(sets, budget=1, health="green", off=""):
     stored["metadata"]["annotations"] = {GUARDS_ANNOTATION: off}
     objects = [BIG, stored]
     for name, (roles, states) in sets.items():
-        own = eck("x", "1", *["n1"] * len(states), node_set=name, roles=roles)
-        item, *pods = with_image(own, "es:7.15.0")
+        node_set_objects = eck("x", "1", *["n1"] * len(states), node_set=name, roles=roles)
+        item, *pods = with_image(node_set_objects, "es:7.15.0")
         item["status"]["updateRevision"] = "new"
         for state, each in zip(states, pods, strict=True):
             with_image([each], "es:7.14.0" if state == "v" else "es:7.15.0")

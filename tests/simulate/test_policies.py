@@ -124,10 +124,15 @@ def test_a_higher_priority_helps_once_the_new_pod_exists() -> None:
 
 
 def test_hold_and_reserve_do_not_apply_to_deployments() -> None:
-    own = {
+    workload_spec = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}
     }
-    snapshot = cluster(node("n1"), node("n2"), deployment("web", "3", "n1", "n2", own=own), HUNGRY)
+    snapshot = cluster(
+        node("n1"),
+        node("n2"),
+        deployment("web", "3", "n1", "n2", workload_spec=workload_spec),
+        HUNGRY,
+    )
 
     ends = [places(rolled(snapshot, policy=p))["hungry"] != "" for p in (HOLD, RESERVE)]
 
@@ -332,8 +337,12 @@ def test_deletion_reserves_nothing_if_the_pod_has_the_update_revision() -> None:
 
 @pytest.mark.parametrize("partition", [0, 1])
 def test_with_a_partition_at_most_the_pods_above_it_are_at_risk(partition: int) -> None:
-    own = {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": partition}}}
-    snapshot = cluster(node("n1"), node("n2"), stateful_set("web", "3", "n1", "n2", own=own))
+    workload_spec = {
+        "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": partition}}
+    }
+    snapshot = cluster(
+        node("n1"), node("n2"), stateful_set("web", "3", "n1", "n2", workload_spec=workload_spec)
+    )
 
     run = describe(rolled(snapshot))
 

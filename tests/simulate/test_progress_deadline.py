@@ -16,14 +16,14 @@ FULL = (node("n1"), node("n2"))
 def _surging(deadline: int | None, **more: Any) -> dict[str, Any]:
     rolling = {"maxSurge": 1, "maxUnavailable": 0}
     strategy = {"type": "RollingUpdate", "rollingUpdate": rolling}
-    own = {"strategy": strategy, "progressDeadlineSeconds": deadline, **more}
-    return {key: value for key, value in own.items() if value is not None}
+    workload_spec = {"strategy": strategy, "progressDeadlineSeconds": deadline, **more}
+    return {key: value for key, value in workload_spec.items() if value is not None}
 
 
 def _stuck(deadline: int | None, **more: Any) -> SimulatedRollout:
     """One pod is created, and no other one follows."""
-    own = _surging(deadline, **more)
-    return rolled(cluster(*FULL, deployment("web", "3", "n1", "n2", own=own)))
+    workload_spec = _surging(deadline, **more)
+    return rolled(cluster(*FULL, deployment("web", "3", "n1", "n2", workload_spec=workload_spec)))
 
 
 def test_the_deadline_counts_from_the_last_progress() -> None:
@@ -40,7 +40,7 @@ def test_max_int32_or_a_paused_deployment_has_no_deadline() -> None:
 
 
 def test_scaling_up_after_a_complete_rollout_has_no_deadline() -> None:
-    snapshot = cluster(*FULL, deployment("web", "2", "n1", "n2", own=_surging(60)))
+    snapshot = cluster(*FULL, deployment("web", "2", "n1", "n2", workload_spec=_surging(60)))
     item = with_restart_annotation(workload(snapshot, "web"))
 
     rollout = rolled(snapshot, item, with_replicas(item, 5))
@@ -57,8 +57,10 @@ def test_scaling_up_after_a_complete_rollout_has_no_deadline() -> None:
     ],
 )
 def test_ready_and_available_are_progress(deadline: int, exceeded: int | None) -> None:
-    own = _surging(deadline, minReadySeconds=20)
-    rollout = rolled(cluster(node("n1", "8"), deployment("web", "1", "n1", own=own)))
+    workload_spec = _surging(deadline, minReadySeconds=20)
+    rollout = rolled(
+        cluster(node("n1", "8"), deployment("web", "1", "n1", workload_spec=workload_spec))
+    )
 
     assert rollout.complete
     assert (rollout.missed_deadline and rollout.missed_deadline.at) == exceeded
@@ -66,13 +68,16 @@ def test_ready_and_available_are_progress(deadline: int, exceeded: int | None) -
 
 def test_fewer_old_pods_are_progress() -> None:
     rolling = {"maxSurge": 0, "maxUnavailable": 1}
-    own = {
+    workload_spec = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": rolling},
         "progressDeadlineSeconds": 60,
     }
     # The second pod of the new revision finds no room: the last progress is its creation.
     snapshot = cluster(
-        node("n1"), node("n2"), deployment("web", "3", "n1", "n2", own=own), stateful_set("x", "1")
+        node("n1"),
+        node("n2"),
+        deployment("web", "3", "n1", "n2", workload_spec=workload_spec),
+        stateful_set("x", "1"),
     )
     rollout = rolled(snapshot)
 
@@ -81,8 +86,8 @@ def test_fewer_old_pods_are_progress() -> None:
 
 
 def test_a_change_of_size_alone_has_no_deadline() -> None:
-    own = _surging(60)
-    snapshot = cluster(*FULL, deployment("web", "3", "n1", "n2", own=own))
+    workload_spec = _surging(60)
+    snapshot = cluster(*FULL, deployment("web", "3", "n1", "n2", workload_spec=workload_spec))
 
     assert rolled(snapshot, with_replicas(workload(snapshot, "web"), 3)).missed_deadline is None
 

@@ -44,10 +44,10 @@ def test_stateful_set_waits_until_its_quota_allows_the_pod() -> None:
 
 
 def test_surge_pod_counts_against_the_quota() -> None:
-    own = {
+    workload_spec = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     }
-    parts = (node("n1", "16"), deployment("web", "3", "n1", "n1", own=own))
+    parts = (node("n1", "16"), deployment("web", "3", "n1", "n1", workload_spec=workload_spec))
 
     assert rolled(cluster(*parts, _quota({"requests.cpu": "9"}))).complete
     assert not rolled(cluster(*parts, _quota({"requests.cpu": "6"}))).complete
@@ -119,7 +119,7 @@ def test_kubelet_admits_or_rejects_a_pod_with_the_expected_reason(case: str) -> 
 
 
 def test_a_parallel_set_replaces_nothing_while_a_quota_refuses_one_of_its_pods() -> None:
-    web = stateful_set("web", "3", "n1", "n2", own={"podManagementPolicy": "Parallel"})
+    web = stateful_set("web", "3", "n1", "n2", workload_spec={"podManagementPolicy": "Parallel"})
     del web[1]
     snapshot = cluster(node("n1"), node("n2"), _quota({"pods": "1"}), web)
 
@@ -130,8 +130,11 @@ def test_a_parallel_set_replaces_nothing_while_a_quota_refuses_one_of_its_pods()
 
 def test_a_kubelet_that_refuses_every_new_pod_ends_the_simulation() -> None:
     """Of two holders of a port one goes: the scheduler takes it for free, the kubelet does not."""
-    own = {"strategy": {"type": "Recreate"}}
-    web, other = deployment("web", "1", "n1", own=own), pod("other", "1", on="n1")
+    workload_spec = {"strategy": {"type": "Recreate"}}
+    web, other = (
+        deployment("web", "1", "n1", workload_spec=workload_spec),
+        pod("other", "1", on="n1"),
+    )
     ports = [{"containerPort": 80, "hostPort": 80}]
     for spec in (web[0]["spec"]["template"]["spec"], web[2]["spec"], other["spec"]):
         spec["containers"][0]["ports"] = ports

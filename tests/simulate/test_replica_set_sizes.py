@@ -97,9 +97,9 @@ CASES = {
 }
 
 
-def _object(kind: str, name: str, own: Raw, **metadata: Any) -> Raw:
+def _object(kind: str, name: str, workload_spec: Raw, **metadata: Any) -> Raw:
     metadata = {"name": name, "namespace": "default", "uid": name, **metadata}
-    return {"apiVersion": "apps/v1", "kind": kind, "metadata": metadata, "spec": own}
+    return {"apiVersion": "apps/v1", "kind": kind, "metadata": metadata, "spec": workload_spec}
 
 
 def _template(version: str) -> Raw:
@@ -111,8 +111,13 @@ def world_of(case: Case, *, paused: bool) -> tuple[World, Deployment]:
     now, surge = case.now if isinstance(case.now, tuple) else (case.now, 0)
     rolling = {"maxSurge": surge, "maxUnavailable": case.max_unavailable}
     strategy = {"type": case.strategy, "rollingUpdate": rolling}
-    own = {"replicas": now, "paused": paused, "strategy": strategy, "template": _template("v3")}
-    parts = [node("n1"), _object("Deployment", "web", own)]
+    workload_spec = {
+        "replicas": now,
+        "paused": paused,
+        "strategy": strategy,
+        "template": _template("v3"),
+    }
+    parts = [node("n1"), _object("Deployment", "web", workload_spec)]
     owner = {"kind": "Deployment", "name": "web", "uid": "web", "controller": True}
     sizes = {
         "deployment.kubernetes.io/desired-replicas": str(before),

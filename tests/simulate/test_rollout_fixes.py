@@ -161,10 +161,10 @@ def test_add_node_fix_copies_the_node_of_the_deleted_pod() -> None:
 
 
 def test_strategy_fix_lets_a_deployment_delete_a_pod_first() -> None:
-    own = {
+    workload_spec = {
         "strategy": {"type": "RollingUpdate", "rollingUpdate": {"maxSurge": 1, "maxUnavailable": 0}}
     }
-    report = _report(cluster(*TWO, deployment("web", "3", "n1", "n2", own=own)))
+    report = _report(cluster(*TWO, deployment("web", "3", "n1", "n2", workload_spec=workload_spec)))
     fix = _fix(report, "set-strategy")
 
     assert fix.message == "set maxSurge 0 and maxUnavailable 1 in Deployment default/web"
@@ -254,10 +254,15 @@ def test_pod_is_held_only_if_scaling_down_removes_it(kind: str, running: str, he
 @pytest.mark.parametrize(("displaced", "harmful"), [(0, False), (1, True)])
 def test_higher_priority_must_not_leave_a_running_pod_without_a_node(displaced, harmful) -> None:
     view = ClusterView.of(cluster(*TWO, SET, pod("dns", "1", on="n1", owner=("ReplicaSet", "dns"))))
-    own, victim = (view.snapshot.all(Pod)[f"default/{name}"] for name in ("web-0", "dns"))
+    replica, victim = (view.snapshot.all(Pod)[f"default/{name}"] for name in ("web-0", "dns"))
 
     reason = rollout_harm(
-        [RaisePriority(1, "")], own, view, evicted=[victim], evicted_anyway=(), displaced=displaced
+        [RaisePriority(1, "")],
+        replica,
+        view,
+        evicted=[victim],
+        evicted_anyway=(),
+        displaced=displaced,
     )
 
     assert reason == ("it would evict default/dns, which then fits no node" if harmful else "")

@@ -20,9 +20,13 @@ def _rolling(**fields: Any) -> Raw:
     return {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": fields}}
 
 
-def _snapshot(size: int, own: Raw | None = None, *more: Raw) -> Snapshot:
+def _snapshot(size: int, workload_spec: Raw | None = None, *more: Raw) -> Snapshot:
     names = [f"n{i}" for i in range(size)]
-    return cluster(*(node(n) for n in names), stateful_set("web", "3", *names, own=own), *more)
+    return cluster(
+        *(node(n) for n in names),
+        stateful_set("web", "3", *names, workload_spec=workload_spec),
+        *more,
+    )
 
 
 def _told(rollout: SimulatedRollout, *codes: str) -> list[str]:
@@ -75,8 +79,8 @@ def test_on_delete_replaces_nothing() -> None:
 
 
 def test_a_partition_counts_from_the_first_ordinal() -> None:
-    own = {**_rolling(partition=1), "ordinals": {"start": 5}}
-    item, first, second = stateful_set("web", "3", "n0", "n1", own=own)
+    workload_spec = {**_rolling(partition=1), "ordinals": {"start": 5}}
+    item, first, second = stateful_set("web", "3", "n0", "n1", workload_spec=workload_spec)
     for raw, name in ((first, "web-5"), (second, "web-6")):
         raw["metadata"]["name"] = raw["metadata"]["uid"] = name
 
@@ -120,11 +124,11 @@ def test_a_failed_pod_is_replaced_from_the_right_revision() -> None:
 
 def test_without_a_rolling_update_a_low_ordinal_comes_back_at_the_old_revision() -> None:
     # The trap of the defaulting: type without rollingUpdate leaves it nil.
-    for own, revision in (
+    for workload_spec, revision in (
         ({"updateStrategy": {"type": "RollingUpdate"}}, "web-old"),
         (_rolling(partition=0), "new"),
     ):
-        item, _, *others = stateful_set("web", "3", "n0", "n1", "n2", own=own)
+        item, _, *others = stateful_set("web", "3", "n0", "n1", "n2", workload_spec=workload_spec)
         nodes = [node(f"n{i}") for i in range(3)]
         rollout = rolled(cluster(*nodes, item, *others))
         first = next(m for m in rollout.events if m.code == "created")
@@ -150,8 +154,8 @@ TWO_AT_ONCE = {
 
 @pytest.mark.parametrize("case", TWO_AT_ONCE)
 def test_max_unavailable_depends_on_version_and_gate(case: str) -> None:
-    gates, own, version, deleted = TWO_AT_ONCE[case]
-    snapshot = _snapshot(3, {**own, **_rolling(maxUnavailable=2)})
+    gates, workload_spec, version, deleted = TWO_AT_ONCE[case]
+    snapshot = _snapshot(3, {**workload_spec, **_rolling(maxUnavailable=2)})
 
     rollout = rolled(snapshot, version=version, gates=gates)
 
@@ -184,7 +188,7 @@ def test_ordered_set_with_max_unavailable_deletes_two_pods_and_recreates_them_as
 def test_broken_old_pod_blocks_a_parallel_set_with_the_gate_before_1_37(
     gates: dict[str, bool], version: str, done: bool
 ) -> None:
-    item, broken = stateful_set("web", "3", "n0", own=PARALLEL)
+    item, broken = stateful_set("web", "3", "n0", workload_spec=PARALLEL)
     broken["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
 
     rollout = rolled(cluster(node("n0"), item, broken), gates=gates, version=version)
@@ -193,9 +197,9 @@ def test_broken_old_pod_blocks_a_parallel_set_with_the_gate_before_1_37(
 
 
 def test_broken_old_pods_are_deleted_first_and_count_towards_max_unavailable() -> None:
-    own = {**PARALLEL, **_rolling(maxUnavailable=3)}
+    workload_spec = {**PARALLEL, **_rolling(maxUnavailable=3)}
     names = [f"n{i}" for i in range(4)]
-    item, *pods = stateful_set("web", "3", *names, own=own)
+    item, *pods = stateful_set("web", "3", *names, workload_spec=workload_spec)
     for broken in pods[:2]:
         broken["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
 
@@ -207,7 +211,7 @@ def test_broken_old_pods_are_deleted_first_and_count_towards_max_unavailable() -
 
 
 def test_replacement_reuses_the_claims_of_its_ordinal() -> None:
-    own: Raw = {
+    workload_spec: Raw = {
         "volumeClaimTemplates": [
             {"metadata": {"name": "data"}, "spec": {"storageClassName": "local"}}
         ]
@@ -216,7 +220,7 @@ def test_replacement_reuses_the_claims_of_its_ordinal() -> None:
         cluster(
             node("n0"),
             node("n1"),
-            stateful_set("web", "3", "n0", own=own),
+            stateful_set("web", "3", "n0", workload_spec=workload_spec),
             {
                 "apiVersion": "storage.k8s.io/v1",
                 "kind": "StorageClass",
@@ -251,14 +255,16 @@ def test_recreate_without_its_gate_is_not_checked() -> None:
 
 
 @pytest.mark.parametrize(
-    ("own", "starts"),
+    ("workload_spec", "starts"),
     [
         ({}, ["created 0", "ready 0", "created 1", "ready 1"]),
         (PARALLEL, ["created 0", "created 1", "ready 0", "ready 1"]),
     ],
 )
-def test_recreate_creates_no_pod_until_all_old_ones_are_gone(own: Raw, starts: list[str]) -> None:
-    rollout = rolled(_snapshot(2, RECREATE | own), version="1.38")
+def test_recreate_creates_no_pod_until_all_old_ones_are_gone(
+    workload_spec: Raw, starts: list[str]
+) -> None:
+    rollout = rolled(_snapshot(2, RECREATE | workload_spec), version="1.38")
 
     stops = ["deleted 0", "deleted 1", "gone 0", "gone 1"]
     assert _told(rollout, "deleted", "gone", "created", "ready") == [*stops, *starts]

@@ -74,7 +74,7 @@ def claim(name: str, *owners: Raw) -> list[Raw]:
 def three(
     policy: Raw | None,
     *owners: Raw,
-    own: Raw | None = None,
+    workload_spec: Raw | None = None,
     cpu: str = "8",
     last_on: str = "n0",
     unready: Sequence[str] = (),
@@ -86,9 +86,9 @@ def three(
             {"metadata": {"name": "data"}, "spec": {"storageClassName": "disk"}}
         ],
         **({"persistentVolumeClaimRetentionPolicy": policy} if policy else {}),
-        **(own or {}),
+        **(workload_spec or {}),
     }
-    item, *pods = stateful_set("web", "1", "n0", "n0", last_on, own=fields)
+    item, *pods = stateful_set("web", "1", "n0", "n0", last_on, workload_spec=fields)
     for index, each in enumerate(pods):
         volume = {"name": "data", "persistentVolumeClaim": {"claimName": f"data-web-{index}"}}
         each["spec"]["volumes"] = [volume]
@@ -125,7 +125,7 @@ AFTER_SCALING_TO_1: dict[str, tuple[Snapshot, list[str]]] = {
     "Retain when scaled": (three(KEPT, SET_OWNS), ["0", "1", "2"]),
     "Delete when scaled": (three(SCALED), ["0"]),
     "Delete in both cases: the pod owns it instead of the set": (three(DELETED, SET_OWNS), ["0"]),
-    "a parallel set": (three(SCALED, own=PARALLEL), ["0"]),
+    "a parallel set": (three(SCALED, workload_spec=PARALLEL), ["0"]),
     "another controller's claim": (three(SCALED, ANOTHER_OWNS), ["0", "1", "2"]),
 }
 
@@ -169,13 +169,15 @@ def test_ordered_set_that_waits_for_a_pod_deletes_no_claim() -> None:
     assert left(rollout) == ["0", "1", "2"]
 
 
-@pytest.mark.parametrize(("own", "owners"), [(PARALLEL, []), ({}, ["web-2"])])
+@pytest.mark.parametrize(("workload_spec", "owners"), [(PARALLEL, []), ({}, ["web-2"])])
 def test_scale_up_while_a_pod_terminates_keeps_its_claim_only_in_a_parallel_set(
-    own: Raw, owners: list[str]
+    workload_spec: Raw, owners: list[str]
 ) -> None:
     """Only a parallel set looks at a pod that is being deleted, and takes its claim back."""
     unreachable = {"key": "node.kubernetes.io/unreachable", "effect": "NoExecute"}
-    snapshot = three(SCALED, own=own, last_on="n1", more=[tainted("n1", unreachable)])
+    snapshot = three(
+        SCALED, workload_spec=workload_spec, last_on="n1", more=[tainted("n1", unreachable)]
+    )
     rollout = rolled(snapshot, of_size(snapshot, 2), of_size(snapshot, 3))
     found = rollout.world.snapshot.all(PersistentVolumeClaim)["default/data-web-2"]
 

@@ -31,7 +31,9 @@ def _first_deleted(rollout: SimulatedRollout) -> str:
 
 def _web(*strangers: Raw) -> Snapshot:
     nodes = [node("n1"), node("n2"), node("n3")]
-    return cluster(nodes, deployment("web", "3", "n1", "n2", "n3", own=ONE_BY_ONE), *strangers)
+    return cluster(
+        nodes, deployment("web", "3", "n1", "n2", "n3", workload_spec=ONE_BY_ONE), *strangers
+    )
 
 
 def test_worst_order_first_deletes_the_pod_whose_capacity_a_pending_pod_can_use() -> None:
@@ -55,7 +57,7 @@ def test_deletion_order_is_not_varied_if_it_frees_capacity_for_the_same_pods() -
 def test_the_order_of_equal_pods_can_decide_whether_a_rollout_stops() -> None:
     one = cluster(
         [node("n1"), node("n2")],
-        deployment("web", "3", "n1", "n2", own=ONE_BY_ONE),
+        deployment("web", "3", "n1", "n2", workload_spec=ONE_BY_ONE),
         pod("picky", "3", **PICKY),
     )
 
@@ -65,7 +67,7 @@ def test_the_order_of_equal_pods_can_decide_whether_a_rollout_stops() -> None:
 
 
 def test_lower_uid_is_deleted_first_among_pods_of_nearly_equal_age() -> None:
-    parts = deployment("web", "3", "n1", "n2", "n3", own=ONE_BY_ONE)
+    parts = deployment("web", "3", "n1", "n2", "n3", workload_spec=ONE_BY_ONE)
     for number, raw in enumerate(parts[2:]):
         since = f"2026-03-01T08:00:0{number}Z"
         raw["metadata"]["creationTimestamp"] = since

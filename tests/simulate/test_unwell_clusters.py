@@ -84,7 +84,7 @@ def text(report: RolloutReport | DrainReport) -> str:
 
 WORKLOADS = {
     "Deployment": lambda: deployment("web", "1", "n1", "n2", "n3"),
-    "StatefulSet": lambda: stateful_set("web", "1", "n1", "n2", "n3", own=PARALLEL),
+    "StatefulSet": lambda: stateful_set("web", "1", "n1", "n2", "n3", workload_spec=PARALLEL),
     "DaemonSet": lambda: daemon_set("web", "1", "n1", "n2", "n3"),
 }
 
@@ -140,7 +140,7 @@ def test_new_image_is_trusted_only_to_end_a_failed_pull(waiting: str, outcome: s
 
 
 def test_drain_is_at_risk_if_a_budget_needs_an_evicted_pod_to_recover() -> None:
-    web = stateful_set("web", "1", "n1", "n1", "n2", own=PARALLEL)
+    web = stateful_set("web", "1", "n1", "n1", "n2", workload_spec=PARALLEL)
     unready(web[1])
     rule = budget("web", "web", maxUnavailable=1, unhealthyPodEvictionPolicy="AlwaysAllow")
 
@@ -148,7 +148,7 @@ def test_drain_is_at_risk_if_a_budget_needs_an_evicted_pod_to_recover() -> None:
 
 
 def test_drain_is_stuck_if_a_budget_needs_a_pod_that_stays_on_another_node() -> None:
-    web = stateful_set("web", "1", "n1", "n1", "n2", own=PARALLEL)
+    web = stateful_set("web", "1", "n1", "n1", "n2", workload_spec=PARALLEL)
     unready(web[-1])
 
     assert drain(now(NODES, web, budget("web", "web", maxUnavailable=1)), "n1").outcome == "stuck"
@@ -169,7 +169,7 @@ def test_deployment_does_not_wait_for_a_replaced_pod_on_a_dead_node() -> None:
 @pytest.mark.parametrize(
     "web",
     [
-        deployment("web", "1", "n1", "n2", "n3", own={"strategy": {"type": "Recreate"}}),
+        deployment("web", "1", "n1", "n2", "n3", workload_spec={"strategy": {"type": "Recreate"}}),
         stateful_set("web", "1", "n1", "n2", "n3"),
     ],
     ids=["Recreate", "StatefulSet"],
@@ -364,7 +364,7 @@ def test_broken_provisioner_creates_no_volume(crashes: bool, outcome: str) -> No
         "resources": {"requests": {"storage": "1Gi"}},
     }
     templates = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}]}
-    web = stateful_set("web", "1", own=templates)
+    web = stateful_set("web", "1", workload_spec=templates)
     snapshot = now(NODES, storage_class, web, actor("local-path-provisioner", crashes=crashes))
 
     report = upgrade(snapshot, replicas=1)
@@ -379,7 +379,9 @@ def test_broken_autoscaler_adds_no_node(crashes: bool) -> None:
         "apiVersion": "karpenter.sh/v1",
         "kind": "NodePool",
         "metadata": {"name": "default"},
-        "status": {"conditions": [{"type": own, "status": "True"} for own in READY_CONDITIONS]},
+        "status": {
+            "conditions": [{"type": condition, "status": "True"} for condition in READY_CONDITIONS]
+        },
         "spec": {
             "template": {
                 "spec": {

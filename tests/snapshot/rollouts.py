@@ -16,12 +16,12 @@ def stuck_rollout(old: Raw, new: Raw, owner: Raw | None = None, last_words: str 
     ended = {"terminated": {"exitCode": 1, "message": last_words}}
     crashes = {"name": "main", "restartCount": 3, "lastState": ended}
     items = [web, node("n1")]
-    for number, own in enumerate((old, new), 1):
-        spec = {"replicas": 1, "template": own}
+    for number, version in enumerate((old, new), 1):
+        spec = {"replicas": 1, "template": version}
         revision = item("apps/v1", "ReplicaSet", f"default/web-{number}", web, spec=spec)
         revision["metadata"]["annotations"] = {"deployment.kubernetes.io/revision": str(number)}
-        ready = [{"type": "Ready", "status": str(own is old)}]
-        statuses = [] if own is old else [crashes]
+        ready = [{"type": "Ready", "status": str(version is old)}]
+        statuses = [] if version is old else [crashes]
         status = {"phase": "Running", "conditions": ready, "containerStatuses": statuses}
         placed = template()["spec"] | {"nodeName": "n1"}
         pod = item("v1", "Pod", f"default/web-{number}-a", revision, spec=placed, status=status)

@@ -76,7 +76,9 @@ def test_nodes_are_matched_to_the_group_names_of_each_cloud(cloud: str, group: s
         for name in ("workers", "workers-gpu")
     ]
 
-    (reported,) = (own for own in group_members(nodes, [NodeGroupStatus(cloud)]) if own.statuses)
+    (reported,) = (
+        members for members in group_members(nodes, [NodeGroupStatus(cloud)]) if members.statuses
+    )
 
     assert [each.name for each in reported.nodes] == ([group] if group else [])
 
@@ -89,8 +91,8 @@ def config_map(data: StringMap) -> ConfigMap:
 def redacted(labels: StringMap) -> tuple[Snapshot, str]:
     """A cluster with this one node, redacted, and its only node group."""
     made = Redaction(snapshot(node("n1", labels=labels), config_map({"status": REPORTED}))).snapshot
-    (own,) = made.all(ConfigMap).values()
-    status = read_status(own.data)
+    (status_map,) = made.all(ConfigMap).values()
+    status = read_status(status_map.data)
     assert status is not None
     return made, status.node_groups[0].name
 
@@ -135,9 +137,9 @@ def test_node_pools_keep_only_fields_that_affect_scheduling() -> None:
 
     assert "hunter2" not in repr([apply_allow_list(plain), apply_allow_list(node_class)])
     made = Redaction(snapshot(apply_allow_list(plain), apply_allow_list(node_class))).snapshot
-    (own,) = made.all(NodePool).values()
+    (pool,) = made.all(NodePool).values()
     assert "secret" not in repr(made.objects)
-    assert own.spec.limits == {"cpu": "8"}
-    kind, team = own.spec.template.spec.requirements
+    assert pool.spec.limits == {"cpu": "8"}
+    kind, team = pool.spec.template.spec.requirements
     assert (kind.key, kind.values) == ("karpenter.sh/capacity-type", ("spot",))
-    assert own.spec.template.metadata.labels == {team.key: team.values[0]}
+    assert pool.spec.template.metadata.labels == {team.key: team.values[0]}

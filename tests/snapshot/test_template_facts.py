@@ -37,7 +37,7 @@ def facts_in(file: Path) -> TemplateFacts:
 def leads(target: str, file: Path) -> list[tuple[str, str, str]]:
     report = json.loads(ask("why", target, "-o", "json", "-f", str(file)).out)
     found = (report["workload"] or report["explanations"][0])["diagnosis"]["leads"]
-    return [(own["code"], own["subject"], own["certainty"]) for own in found]
+    return [(lead["code"], lead["subject"], lead["certainty"]) for lead in found]
 
 
 MAIN = "containers[main]"
@@ -99,7 +99,7 @@ def test_snapshot_without_readable_facts_compares_the_fields_that_it_has(
     notes |= {} if annotation is None else {TEMPLATE_FACTS: annotation}
     saved.write_text(json.dumps(content))
 
-    assert [own.path for own in facts_in(saved).changes] == [f"{MAIN}.image"]
+    assert [change.path for change in facts_in(saved).changes] == [f"{MAIN}.image"]
 
 
 def test_pod_is_outdated_in_a_field_that_no_snapshot_keeps(tmp_path: Path) -> None:
@@ -108,7 +108,7 @@ def test_pod_is_outdated_in_a_field_that_no_snapshot_keeps(tmp_path: Path) -> No
     db = item("apps/v1", "StatefulSet", "default/db", spec={"template": new}, status=status)
     revisions = [
         item("apps/v1", "ControllerRevision", f"default/db-{n}", db, revision=n, data=data)
-        for n, data in enumerate(({"spec": {"template": own}} for own in (old, new)), 1)
+        for n, data in enumerate(({"spec": {"template": version}} for version in (old, new)), 1)
     ]
     state = {"waiting": {"reason": "CreateContainerConfigError", "message": 'secret "a" not found'}}
     waits: dict[str, Any] = {"phase": "Pending", "containerStatuses": [{"state": state}]}

@@ -14,20 +14,23 @@ DATABASE = document("db.example.com/v1", "Cluster", PROD, spec={"instances": 3})
 
 @pytest.mark.parametrize("kind", ["StatefulSet", "DaemonSet"])
 def test_the_new_template_of_an_on_delete_set_is_tried(shop, kind):
-    def own(cpu):
-        return workload(kind, "db", None, cpu, own=ON_DELETE)
+    def on_delete(cpu):
+        return workload(kind, "db", None, cpu, workload_spec=ON_DELETE)
 
-    shop.has(stored(own("3"), HELM))
+    shop.has(stored(on_delete("3"), HELM))
 
-    assert (shop.outcome(own("4")), shop.rules(own("4"))) == ("completes", [])
-    assert (shop.outcome(own("5")), shop.rules(own("5"))) == ("deadlock", ["rollout-deadlock"])
+    assert (shop.outcome(on_delete("4")), shop.rules(on_delete("4"))) == ("completes", [])
+    assert (shop.outcome(on_delete("5")), shop.rules(on_delete("5"))) == (
+        "deadlock",
+        ["rollout-deadlock"],
+    )
 
 
 def test_an_old_pod_that_is_not_ready_is_deleted_too(shop):
-    sealed = existing_set("db", "1", "a", "a", own=ON_DELETE).replace('"True"', '"False"')
+    sealed = existing_set("db", "1", "a", "a", workload_spec=ON_DELETE).replace('"True"', '"False"')
     shop.has(sealed)
 
-    assert shop.rules(workload("StatefulSet", "db", 2, "2", own=ON_DELETE)) == []
+    assert shop.rules(workload("StatefulSet", "db", 2, "2", workload_spec=ON_DELETE)) == []
 
 
 def test_several_changed_workloads_are_listed_with_their_outcomes(shop):

@@ -116,8 +116,8 @@ def test_refusal_does_not_quote_an_annotation(shop):
 def test_option_says_on_which_side_a_change_to_recreate_is_applied(shop, operation):
     owners = managed(WEB, "helm", operation) if operation else {}
     strategy = {"strategy": rolling(maxSurge="25%", maxUnavailable="25%")}
-    shop.has(workload("Deployment", "web", 0, "1", own=strategy, metadata=HELM | owners))
-    new = workload("Deployment", "web", 0, "1", own={"strategy": {"type": "Recreate"}})
+    shop.has(workload("Deployment", "web", 0, "1", workload_spec=strategy, metadata=HELM | owners))
+    new = workload("Deployment", "web", 0, "1", workload_spec={"strategy": {"type": "Recreate"}})
 
     assert shop.rules(new, "--client-side", base=WEB) == []
     assert shop.rules(new, "--server-side", base=WEB) == REFUSED

@@ -39,7 +39,7 @@ def claim(metadata: dict | None = None, **spec) -> str:
 
 
 def job(cpu: str = "1", **spec) -> str:
-    return workload("Job", "x", None, cpu, restartPolicy="Never", own=spec)
+    return workload("Job", "x", None, cpu, restartPolicy="Never", workload_spec=spec)
 
 
 def pod(*keys: str) -> str:
@@ -49,12 +49,14 @@ def pod(*keys: str) -> str:
 
 
 def service(*ports: dict, **spec) -> str:
-    named = [{"name": f"p{n}", "port": 80 + n, **own} for n, own in enumerate(ports or [{}])]
+    named = [{"name": f"p{n}", "port": 80 + n, **port} for n, port in enumerate(ports or [{}])]
     return item("v1", "Service", spec={"ports": named, **spec})
 
 
 def definition(*versions: str) -> str:
-    spec = {"versions": [{"name": own, "storage": own == versions[-1]} for own in versions]}
+    spec = {
+        "versions": [{"name": version, "storage": version == versions[-1]} for version in versions]
+    }
     return item("apiextensions.k8s.io/v1", "CustomResourceDefinition", spec=spec)
 
 
@@ -63,7 +65,7 @@ def old_class(name: str) -> dict:
 
 
 def history(limit: int | None) -> str:
-    return db(own={} if limit is None else {"revisionHistoryLimit": limit})
+    return db(workload_spec={} if limit is None else {"revisionHistoryLimit": limit})
 
 
 CASES = {
@@ -87,7 +89,7 @@ CASES = {
         "parameters.type cannot be changed from gp2 to gp3",
     ),
     "a parameter that may be secret": (
-        *(storage_class(parameters={"restuserkey": own}) for own in "ab"),
+        *(storage_class(parameters={"restuserkey": key}) for key in "ab"),
         "parameters cannot be changed",
     ),
     "a dropped mode": (
@@ -97,7 +99,7 @@ CASES = {
     ),
     "a stated default": (storage_class(), storage_class(reclaimPolicy="Delete"), ""),
     "another server": (
-        *(item("v1", "PersistentVolume", spec={"nfs": {"server": own}}) for own in "ab"),
+        *(item("v1", "PersistentVolume", spec={"nfs": {"server": server}}) for server in "ab"),
         "spec.nfs.server cannot be changed from a to b",
     ),
     "other data": (
@@ -127,7 +129,7 @@ CASES = {
     "another image, and so another default": (pod(), pod().replace("a:1", "a:latest"), ""),
     "a data source that is dropped": (claim(), claim(dataSource={"kind": "A", "name": "a"}), ""),
     "a source in another namespace": (
-        *(claim(dataSourceRef={"kind": "A", "name": own, "namespace": "b"}) for own in "ab"),
+        *(claim(dataSourceRef={"kind": "A", "name": name, "namespace": "b"}) for name in "ab"),
         "",
     ),
     "a first annotation of a template": (
@@ -164,8 +166,8 @@ def refusals(folder: Path, old: str, new: str, version: str = "1.35") -> list[st
     (folder / "new.yaml").write_text(new)
     options = f"--base={folder}/old.yaml", f"--k8s-version={version}", "--allow-empty", "-ojson"
     findings = json.loads(output_of("check", f"{folder}/new.yaml", "--no-cluster", *options))
-    own = (each for each in findings["findings"] if each["rule"] == "immutable-field")
-    return [each["message"].partition(": ")[2] for each in own]
+    immutable = (each for each in findings["findings"] if each["rule"] == "immutable-field")
+    return [each["message"].partition(": ")[2] for each in immutable]
 
 
 @pytest.mark.parametrize("name", CASES)
@@ -183,7 +185,7 @@ def test_change_gets_the_verdict_of_the_server(tmp_path, name):
     ],
 )
 def test_verdict_depends_on_the_release(tmp_path, old, new, last, first):
-    assert [len(refusals(tmp_path, old, new, own)) for own in (last, first)] == [1, 0]
+    assert [len(refusals(tmp_path, old, new, version)) for version in (last, first)] == [1, 0]
 
 
 @pytest.mark.parametrize("minor", range(OLDEST, NEWEST + 1))
@@ -228,7 +230,7 @@ def test_empty_value_is_not_compared_with_the_default_of_a_snapshot(shop):
 
 
 def test_cluster_knows_better_than_an_older_base(shop):
-    old, new = (db() + storage_class(reclaimPolicy=own) for own in ("Delete", "Retain"))
+    old, new = (db() + storage_class(reclaimPolicy=policy) for policy in ("Delete", "Retain"))
     shop.has(storage_class(reclaimPolicy="Retain"))
 
     assert shop.rules(new, base=old) == []
@@ -239,7 +241,7 @@ def test_cluster_knows_better_than_an_older_base(shop):
 def test_random_changes_get_the_recorded_verdicts(tmp_path):
     records = json.loads(gzip.decompress(RECORDS.read_bytes()))
 
-    told = [own for each in records for own in verdicts(each, "base", tmp_path).values()]
+    told = [verdict for each in records for verdict in verdicts(each, "base", tmp_path).values()]
 
     # The misses are unchanged Jobs that state what the server had dropped or replaced.
     assert Counter(told) == {"accepted": 164, "refused": 34, "missed": 2}

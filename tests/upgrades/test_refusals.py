@@ -11,7 +11,7 @@ REFUSED = ["immutable-field"]
 def claims(size="1Gi", metadata=None, **spec):
     spec |= {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": size}}}
     claim = {"metadata": {"name": "data", **(metadata or {})}, "spec": spec}
-    return workload("StatefulSet", "db", 0, "1", own={"volumeClaimTemplates": [claim]})
+    return workload("StatefulSet", "db", 0, "1", workload_spec={"volumeClaimTemplates": [claim]})
 
 
 @pytest.mark.parametrize("saved", [False, True])
@@ -39,13 +39,21 @@ def rolling(**limits):
     "new",
     [
         workload(
-            "Deployment", "x", 1, "1", own={"strategy": rolling(maxSurge=0, maxUnavailable="0%")}
+            "Deployment",
+            "x",
+            1,
+            "1",
+            workload_spec={"strategy": rolling(maxSurge=0, maxUnavailable="0%")},
         ),
-        workload("Deployment", "x", 1, "1", own={"strategy": rolling(maxUnavailable="101%")}),
-        workload("Deployment", "x", 1, "1", own={"strategy": {"type": "OnDelete"}}),
-        workload("Deployment", "x", 1, "1", own={"minReadySeconds": 600}),
+        workload(
+            "Deployment", "x", 1, "1", workload_spec={"strategy": rolling(maxUnavailable="101%")}
+        ),
+        workload("Deployment", "x", 1, "1", workload_spec={"strategy": {"type": "OnDelete"}}),
+        workload("Deployment", "x", 1, "1", workload_spec={"minReadySeconds": 600}),
         workload("Deployment", "x", 1, "1", restartPolicy="Never"),
-        workload("DaemonSet", "x", None, "1", own={"updateStrategy": rolling(maxSurge=1)}),
+        workload(
+            "DaemonSet", "x", None, "1", workload_spec={"updateStrategy": rolling(maxSurge=1)}
+        ),
         budget("x", "x", minAvailable=1, maxUnavailable=1),
         document("scheduling.k8s.io/v1", "PriorityClass", {"name": "high"}, value=2) + db("1"),
     ],
@@ -66,9 +74,11 @@ def test_recreate_strategy_can_conflict_with_a_defaulted_rolling_update(
     old = workload("Deployment", "web", 0, "1")
     owners = managed(old, "helm", operation) if operation else {}
     strategy = {"strategy": rolling(maxSurge="25%", maxUnavailable="25%")}
-    shop.has(workload("Deployment", "web", 0, "1", own=strategy, metadata=HELM | owners))
+    shop.has(workload("Deployment", "web", 0, "1", workload_spec=strategy, metadata=HELM | owners))
 
-    new = workload("Deployment", "web", 0, "1", own={"strategy": {"type": "Recreate", **null}})
+    new = workload(
+        "Deployment", "web", 0, "1", workload_spec={"strategy": {"type": "Recreate", **null}}
+    )
     assert shop.rules(new) == rules
 
 
@@ -92,7 +102,7 @@ def test_a_disabled_rule_or_a_note_hides_no_error(shop):
     noted = workload("Deployment", "web", 1, "1", topologySpreadConstraints=[spread])
     legacy = ("--scheduler", "legacy")
 
-    refused = db("5", own={"serviceName": "other"})
+    refused = db("5", workload_spec={"serviceName": "other"})
     assert shop.rules(refused, "--disable", "immutable-field") == ["rollout-deadlock"]
     shop.has()
     noted = noted.replace('"cpu": "1"', '"cpu": "3"')
@@ -117,9 +127,9 @@ FLUX_FORCE = {"kustomize.toolkit.fluxcd.io/force": "enabled"}
         (FLUX, job("99", FLUX_FORCE), ["unschedulable"]),
         (FLUX, job(annotations=SYNC, image="app:2"), REFUSED),
         (HELM, job(annotations={OPTIONS: "Force=true,Replace=true"}, image="app:2"), REFUSED),
-        (HELM, job(own={"completions": 3}), REFUSED),
-        (HELM, job(own={"completionMode": "Indexed", "completions": 1}), REFUSED),
-        (HELM, job(own={"backoffLimit": 1}), []),
+        (HELM, job(workload_spec={"completions": 3}), REFUSED),
+        (HELM, job(workload_spec={"completionMode": "Indexed", "completions": 1}), REFUSED),
+        (HELM, job(workload_spec={"backoffLimit": 1}), []),
         (HELM, job(serviceAccountName="other"), REFUSED),
     ],
 )
@@ -134,8 +144,8 @@ def test_force_and_replace_recreate_a_workload(shop):
     both = {OPTIONS: "Force=true, Replace=true"}
     selector = {"selector": {"matchExpressions": [{"key": "app", "operator": "Exists"}]}}
 
-    assert shop.rules(db(own=selector)) == REFUSED
-    assert shop.rules(db(own=selector, annotations=both)) == []
+    assert shop.rules(db(workload_spec=selector)) == REFUSED
+    assert shop.rules(db(workload_spec=selector, annotations=both)) == []
     assert shop.rules(db("5", annotations=both)) == ["unschedulable"]
 
 

@@ -167,7 +167,7 @@ def test_workload_newer_than_the_snapshot_is_checked_on_top_of_the_base(shop):
 
     assert shop.rules(old, base=old) == []
     assert shop.rules(new, base=old) == ["rollout-deadlock"]
-    assert shop.rules(db(own={"serviceName": "new"}), base=db()) == ["immutable-field"]
+    assert shop.rules(db(workload_spec={"serviceName": "new"}), base=db()) == ["immutable-field"]
 
 
 def test_quota_in_the_same_release_is_considered(shop):

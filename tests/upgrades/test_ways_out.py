@@ -43,7 +43,9 @@ def fix_for(folder: Path, old: list, new: list) -> dict:
         "check", str(files[1]), f"--base={files[0]}", "--no-cluster", "-nprod", "-ojson"
     )
     return next(
-        own["fix"] for own in json.loads(out)["findings"] if own["rule"] == "immutable-field"
+        finding["fix"]
+        for finding in json.loads(out)["findings"]
+        if finding["rule"] == "immutable-field"
     )
 
 
@@ -66,7 +68,7 @@ def test_no_command_is_printed_if_the_new_pods_would_not_run(tmp_path):
 
 
 def test_way_out_warns_if_the_new_workload_has_fewer_replicas(shop):
-    stored, new = (web(labels=own) | {"metadata": {"name": "web"}} for own in (None, NEW))
+    stored, new = (web(labels=labels) | {"metadata": {"name": "web"}} for labels in (None, NEW))
     base = as_list([stored])
     stored["spec"]["replicas"] = 3
     shop.has(f"---\n{json.dumps(stored)}\n")

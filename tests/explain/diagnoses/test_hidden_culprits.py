@@ -31,11 +31,11 @@ def test_holders_of_most_slots(name: str, owner: str, label: str, count: int, wo
 
 
 def test_own_working_replicas_are_no_leak() -> None:
-    own = made("09:00", "ReplicaSet")
+    owned = made("09:00", "ReplicaSet")
     held = [
-        pod(f"web-{i}", node="n1", metadata=own, status={"phase": "Running"}) for i in range(10)
+        pod(f"web-{i}", node="n1", metadata=owned, status={"phase": "Running"}) for i in range(10)
     ]
-    found = answer(node(allocatable={"pods": "10"}), *held, pod(metadata=own))
+    found = answer(node(allocatable={"pods": "10"}), *held, pod(metadata=owned))
     assert "hold 10 of the 10 slots" in " ".join(found.diagnosis.story)
     assert "all needed" not in " ".join(advice(found))
 
@@ -44,8 +44,8 @@ def test_own_working_replicas_are_no_leak() -> None:
 def test_installer_uses_the_host_network(host: bool, plugin: bool) -> None:
     ready = {"type": "Ready", "status": "False", "message": NO_NETWORK_PLUGIN}
     new = node(taints=[{"key": NOT_READY, "effect": "NoSchedule"}], status={"conditions": [ready]})
-    own = made("09:00", "DaemonSet", "calico-node")
-    agents = [pod("calico-node-x", node="n1", metadata=own)] if plugin else []
+    owned = made("09:00", "DaemonSet", "calico-node")
+    agents = [pod("calico-node-x", node="n1", metadata=owned)] if plugin else []
     found = answer(new, *agents, pod(spec={"hostNetwork": host}))
     assert ("toleration" in advice(found)[0]) is (host and not plugin)
     assert ("hostNetwork" in " ".join(found.diagnosis.story)) is host

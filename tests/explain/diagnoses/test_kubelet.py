@@ -223,9 +223,9 @@ def test_snapshot_gives_the_same_diagnosis(objects: tuple[Object, ...], tmp_path
 
     def diagnosis(file: str, name: str) -> Any:
         answer = json.loads(ask("why", name, "-o", "json", "-f", file).out)
-        own = answer["explanations"][0]["diagnosis"]
+        first = answer["explanations"][0]["diagnosis"]
         # A snapshot keeps fewer words of a message, so the quote may be shorter.
-        return own["code"], own["reason"].partition(' ("')[0], own["facts"]
+        return first["code"], first["reason"].partition(' ("')[0], first["facts"]
 
     assert diagnosis(saved, "p") == diagnosis(whole, "p")
     items = json.loads(Path(redacted).read_text())["items"]

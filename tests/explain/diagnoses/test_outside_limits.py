@@ -72,10 +72,10 @@ def on_fargate(**spec: Any) -> Pod:
 
 
 def stored(driver: str) -> tuple[Object, ...]:
-    own = replace(storage_class("s"), provisioner=driver)
+    provisioned = replace(storage_class("s"), provisioner=driver)
     data = claim("data")
     data = replace(data, spec=replace(data.spec, storage_class_name="s"))
-    return on_fargate(volumes=uses("data")), own, data
+    return on_fargate(volumes=uses("data")), provisioned, data
 
 
 GPU = [{"name": "c", "resources": {"requests": {"nvidia.com/gpu": "1"}}}]
@@ -121,8 +121,10 @@ def test_no_profile_is_advised_for_a_pod_that_fargate_cannot_run() -> None:
 
 def ready_since(at: str, name: str = "n1", **labels: str) -> Node:
     ready = {"type": "Ready", "status": "True", "lastTransitionTime": f"2026-03-01T{at}:00Z"}
-    own = node(name, labels=labels, status={"conditions": [ready]})
-    return replace(own, metadata=replace(own.metadata, creation_timestamp="2026-03-01T08:00:00Z"))
+    ready_node = node(name, labels=labels, status={"conditions": [ready]})
+    return replace(
+        ready_node, metadata=replace(ready_node.metadata, creation_timestamp="2026-03-01T08:00:00Z")
+    )
 
 
 def refused(taint: str = "node.kubernetes.io/unreachable", count: int = 1) -> tuple[Object, ...]:
@@ -163,9 +165,9 @@ def test_managed_scheduler_is_left_to_the_provider() -> None:
 
 
 def claiming(*selectors: str) -> tuple[Object, ...]:
-    own = pod(spec={"resourceClaims": [{"name": "g", "resourceClaimName": "g"}]})
+    with_claim = pod(spec={"resourceClaims": [{"name": "g", "resourceClaimName": "g"}]})
     wanted = replace(device_claim("g"), spec=wants("gpu", 1, *selectors))
-    return own, wanted, device_class(), node("n2", taints=[TAINT]), gpus("n2")
+    return with_claim, wanted, device_class(), node("n2", taints=[TAINT]), gpus("n2")
 
 
 def test_toleration_leads_and_a_new_node_names_the_devices() -> None:

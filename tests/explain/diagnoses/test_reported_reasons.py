@@ -70,14 +70,18 @@ def batch(name: str, at: str, gang: str = "", queue: str = "", scheduler: str = 
 def workload(kind: type[Object], name: str, replicas: int, spec: Any, **metadata: Any) -> Object:
     labels = {"app": "web"}
     template = {"metadata": {"labels": labels}, "spec": {"containers": [{"name": name}], **spec}}
-    own = {"replicas": replicas, "selector": {"matchLabels": labels}, "template": template}
-    raw = {"metadata": {"name": name, "namespace": "default", **metadata}, "spec": own}
+    workload_spec = {
+        "replicas": replicas,
+        "selector": {"matchLabels": labels},
+        "template": template,
+    }
+    raw = {"metadata": {"name": name, "namespace": "default", **metadata}, "spec": workload_spec}
     return msgspec.convert(raw, kind)
 
 
 def on_lost_node(cpu: str = "1", **template: str) -> tuple[Object, ...]:
-    own = made("09:00", "ReplicaSet")
-    lost = pod(node="gone", requests={"cpu": cpu}, metadata=own, status={"phase": "Pending"})
+    owned = made("09:00", "ReplicaSet")
+    lost = pod(node="gone", requests={"cpu": cpu}, metadata=owned, status={"phase": "Pending"})
     return lost, workload(ReplicaSet, "web", 1, template)
 
 

@@ -25,10 +25,10 @@ def daemon_set(name: str, refusal: str = "") -> list[Object]:
     about = {"kind": "DaemonSet", "namespace": "default", "name": name}
     event = workload(Event, name, involvedObject=about, reason="FailedCreate", message=refusal)
     template = {"spec": {"tolerations": [{"operator": "Exists"}]}}
-    own = workload(
+    agent_set = workload(
         DaemonSet, name, spec={"template": template}, status={"desiredNumberScheduled": 1}
     )
-    return [own, event] if refusal else [own]
+    return [agent_set, event] if refusal else [agent_set]
 
 
 @pytest.mark.parametrize(
@@ -61,7 +61,7 @@ def test_the_answer_says_why_the_agent_has_no_pod(
     found = replay(cluster).explain(cluster.all(Pod)["default/p"], with_fixes=True).explanation
 
     lead = found.diagnosis.leads[0]
-    assert (lead.code, [own.code for own in lead.because]) == ("actor-broken", because)
+    assert (lead.code, [cause.code for cause in lead.because]) == ("actor-broken", because)
     assert found.fixes is not None
     steps = [step.message for fix in found.fixes.items for step in fix.steps]
     assert steps

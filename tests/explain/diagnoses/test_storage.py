@@ -19,8 +19,10 @@ STATEFUL = {
 
 def item(kind, name, metadata=None, **fields):
     storage = kind.startswith(("CSI", "Storage"))
-    own = {"namespace": "default"} if kind in ("Pod", "PersistentVolumeClaim", "Event") else {}
-    metadata = {"name": name, "uid": name, **own, **(metadata or {})}
+    namespaced = (
+        {"namespace": "default"} if kind in ("Pod", "PersistentVolumeClaim", "Event") else {}
+    )
+    metadata = {"name": name, "uid": name, **namespaced, **(metadata or {})}
     return {
         "apiVersion": "storage.k8s.io/v1" if storage else "v1",
         "kind": kind,

@@ -95,17 +95,20 @@ def test_a_single_computer_is_only_repaired(labels: dict[str, str], adds: bool) 
     [(1000, 582, 500), (1100, 582, 550), (100, 7, 7), (4000, 2000, 2000)],
 )
 def test_a_lowered_request_is_round(before: int, free: int, after: int) -> None:
-    own, cluster = pod(requests={"cpu": f"{before}m"}), replay(snapshot()).cluster
+    requesting, cluster = pod(requests={"cpu": f"{before}m"}), replay(snapshot()).cluster
     edit = largest_request(
-        own, own.spec.containers[0], "cpu", lambda p: cluster.view(p).requests.get("cpu", 0) - free
+        requesting,
+        requesting.spec.containers[0],
+        "cpu",
+        lambda p: cluster.view(p).requests.get("cpu", 0) - free,
     )
     assert edit is not None
     assert edit.after == after
 
 
 def waiting(**status: Any) -> Pod:
-    own = initializing(state={"running": {}}, **status)
-    return replace(own, metadata=replace(own.metadata, labels={"release": "shop"}))
+    container = initializing(state={"running": {}}, **status)
+    return replace(container, metadata=replace(container.metadata, labels={"release": "shop"}))
 
 
 HUGE = {"cpu": "64"}
@@ -180,8 +183,10 @@ def test_go_structs_are_not_quoted(message: str, quote: str) -> None:
 
 
 def test_a_planned_pod_is_not_recreated() -> None:
-    own, played = pod(requests={"cpu": "5"}), replay(snapshot(node()))
-    fixes = DiagnosedPod.of(played.cluster.view(own), played.cluster, played.scheduler).find_fixes()
+    requesting, played = pod(requests={"cpu": "5"}), replay(snapshot(node()))
+    fixes = DiagnosedPod.of(
+        played.cluster.view(requesting), played.cluster, played.scheduler
+    ).find_fixes()
     assert fixes[0].told[0].startswith("Lower the cpu request")
     assert "recreate" not in " ".join(fixes[0].told).lower()
-    assert "This recreates the pod." in advice(answer(node(), own))[0]
+    assert "This recreates the pod." in advice(answer(node(), requesting))[0]

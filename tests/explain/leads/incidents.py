@@ -26,7 +26,9 @@ _CLUSTER_WIDE = ("CSINode", "DeviceClass", "Node", "PersistentVolume", "StorageC
 def made(kind: str, key: str, meta: Raw | None = None, **fields: Any) -> Raw:
     """Return an object that is an hour old. `key` is a name in shop, or "namespace/name"."""
     namespace, _, name = key.rpartition("/")
-    version = next((own for own, kinds in _GROUPS.items() if kind in kinds.split()), "v1")
+    version = next(
+        (api_version for api_version, kinds in _GROUPS.items() if kind in kinds.split()), "v1"
+    )
     metadata = {"name": name, "uid": f"{kind}-{name}", "creationTimestamp": OLD}
     if kind not in _CLUSTER_WIDE:
         metadata["namespace"] = namespace or "shop"
@@ -276,7 +278,7 @@ _NODE_POOL = {
             }
         }
     },
-    "status": {"conditions": [{"type": own, "status": "True"} for own in _HEALTHY]},
+    "status": {"conditions": [{"type": condition, "status": "True"} for condition in _HEALTHY]},
 }
 NODE_CLAIM = {
     "apiVersion": "karpenter.sh/v1",
@@ -338,7 +340,7 @@ def diagnoses(report: Raw) -> list[Raw]:
 def all_leads(holder: Raw) -> list[Raw]:
     """Return the leads of a diagnosis, each followed by those behind it."""
     direct = holder.get("leads", holder.get("because", []))
-    return [each for own in direct for each in (own, *all_leads(own))]
+    return [each for direct_lead in direct for each in (direct_lead, *all_leads(direct_lead))]
 
 
 Why = Callable[..., Raw]

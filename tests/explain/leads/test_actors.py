@@ -280,7 +280,7 @@ def test_a_broken_provisioner_of_any_name_is_reported_and_not_blamed(
 
 
 @pytest.mark.parametrize(
-    ("driver", "own", "other"),
+    ("driver", "provisioner", "other"),
     [
         ("ebs.csi.aws.com", "ebs-csi-controller", "efs-csi-controller"),
         ("rook-ceph.rbd.csi.ceph.com", "csi-rbdplugin-provisioner", "csi-cephfsplugin-provisioner"),
@@ -292,7 +292,7 @@ def test_a_broken_provisioner_of_any_name_is_reported_and_not_blamed(
     ],
 )
 def test_a_provisioner_is_told_from_its_neighbours(
-    why: Why, driver: str, own: str, other: str
+    why: Why, driver: str, provisioner: str, other: str
 ) -> None:
     objects = [node(), UNBOUND[0] | {"provisioner": driver}, UNBOUND[1], pod(volumes=MOUNTS)]
 
@@ -301,8 +301,8 @@ def test_a_provisioner_is_told_from_its_neighbours(
         workloads += program("Deployment", f"ops/{healthy}", READY)
         return [subject for subject, _ in blamed(why([*objects, *workloads]))]
 
-    assert named(own, other) == [f"Deployment ops/{own}"]
-    assert named(other, own) == []
+    assert named(provisioner, other) == [f"Deployment ops/{provisioner}"]
+    assert named(other, provisioner) == []
 
 
 def gated(key: str, by: str) -> list[Raw]:
@@ -344,7 +344,7 @@ def test_a_circle_ends_and_is_not_called_a_deadlock(why: Why) -> None:
 
 def read(path: Path) -> list[Raw]:
     documents = filter(None, yaml.safe_load_all(path.read_text()))
-    return [item for own in documents for item in own.get("items", [own])]
+    return [item for document in documents for item in document.get("items", [document])]
 
 
 def test_a_broken_kueue_is_blamed_for_what_it_should_have_admitted(why: Why) -> None:
@@ -476,6 +476,6 @@ def test_a_node_that_has_stopped_reporting_is_not_called_healthy(why: Why) -> No
 
 
 def test_a_node_with_the_taint_of_a_broken_agent_names_it(why: Why) -> None:
-    items = [own for own in incident("taint") if own["metadata"]["name"] != "web"]
+    items = [item for item in incident("taint") if item["metadata"]["name"] != "web"]
 
     assert [name for name, _ in blamed(why(items, "node/n1"))] == ["DaemonSet ops/zelkor-agent"]

@@ -53,10 +53,12 @@ def rollout(*new_nodes: str) -> list[Raw]:
     for number, hosts in (("1", ["n2"]), ("2", new_nodes)):
         spec, hashed = containers(f"web:{number}"), {"pod-template-hash": f"h{number}"}
         meta = owned_by(top, annotations={"deployment.kubernetes.io/revision": number})
-        own = made("ReplicaSet", f"web-h{number}", meta, spec=SELECTOR | template(spec, **hashed))
-        found.append(own)
+        replica_set = made(
+            "ReplicaSet", f"web-h{number}", meta, spec=SELECTOR | template(spec, **hashed)
+        )
+        found.append(replica_set)
         for host in hosts:
-            meta, name = owned_by(own, labels=LABELS | hashed), f"web-h{number}-{host}"
+            meta, name = owned_by(replica_set, labels=LABELS | hashed), f"web-h{number}-{host}"
             new = pod(name, READY if number == "1" else CREATING, meta, nodeName=host, **spec)
             found += [new] if number == "1" else stuck(new)
     return found
@@ -102,9 +104,9 @@ def test_a_stateful_set_does_not_replace_its_outdated_pod(
         for number in (1, 2)
     ]
     meta = owned_by(top, labels=LABELS | {"controller-revision-hash": f"web-{revision}"})
-    own = pod("web-0", NO_IMAGE, meta, nodeName="n1", **containers(f"web:{revision}"))
+    replica = pod("web-0", NO_IMAGE, meta, nodeName="n1", **containers(f"web:{revision}"))
 
-    found = why([*NODES, top, *revisions, own], "web-0")
+    found = why([*NODES, top, *revisions, replica], "web-0")
 
     assert leads(found) == ([("pod-outdated", "seen")] if is_outdated else [])
     assert ("1. Delete the pod" in found["screen"]) == is_outdated

@@ -34,7 +34,7 @@ class Case(NamedTuple):
         return json.loads(self.answer("--no-fixes", "-o", "json"))
 
     def of_kind(self, kind: str) -> list[Raw]:
-        return [own for own in self.items if own["kind"] == kind]
+        return [item for item in self.items if item["kind"] == kind]
 
     def plus(self, *items: Raw) -> "Case":
         return self._replace(items=[*self.items, *items])
@@ -43,8 +43,12 @@ class Case(NamedTuple):
 def read(question: tuple[str, ...], file: Path) -> Case:
     text = file.read_text()
     is_json = file.suffix == ".json"
-    values = [json.loads(text)] if is_json else [own.value for own in documents(text, file.name)]
-    items = [item for own in values if own for item in own.get("items", [own])]
+    values = (
+        [json.loads(text)]
+        if is_json
+        else [document.value for document in documents(text, file.name)]
+    )
+    items = [item for value in values if value for item in value.get("items", [value])]
     header = values[0].get("metadata", {}) if "items" in (values[0] or {}) else {}
     return Case(question, items, header.get("annotations", {}))
 
@@ -59,7 +63,9 @@ def cases() -> dict[str, Case]:
     found = {n: read(q[:-2], Path(q[-1])) for n, q in QUESTIONS.items() if q[0] == "why"}
     for file in sorted(FIXTURES.glob("volcano/*/cluster.yaml")):
         case = read((), file)
-        group = next(n for own in case.of_kind("PodGroup") if "train" in (n := name_of(own)))
+        group = next(
+            n for pod_group in case.of_kind("PodGroup") if "train" in (n := name_of(pod_group))
+        )
         found[f"volcano/{file.parent.name}"] = case._replace(question=("why", f"pg/{group}"))
     for need in incidents.NEEDS:
         question = ("why", incidents.target_of(need), "--complete")
@@ -77,7 +83,7 @@ def name_of(item: Raw) -> str:
 
 
 def broken_actors(report: Raw) -> list[str]:
-    leads = (lead for own in diagnoses(report) for lead in all_leads(own))
+    leads = (lead for diagnosis in diagnoses(report) for lead in all_leads(diagnosis))
     return [lead["subject"] for lead in leads if lead["code"] == "actor-broken"]
 
 
@@ -102,7 +108,7 @@ def test_the_same_pod_is_named_if_every_product_is_renamed() -> None:
     for name, before in blamed.items():
         other = Case(*json.loads(renamed(json.dumps(cases()[name]))))
         assert other.items != cases()[name].items, f"PRODUCTS lacks the product of {name}"
-        if (after := broken_actors(other.report())) != [renamed(own) for own in before]:
+        if (after := broken_actors(other.report())) != [renamed(item) for item in before]:
             differs[name] = before, after
 
     assert differs.keys() == NEEDS_ITS_NAME.keys(), differs
@@ -132,9 +138,11 @@ def an_hour_later(case: Case) -> Case:
         item["metadata"].setdefault("creationTimestamp", now)
         if item["kind"] == "Lease":
             item["spec"]["renewTime"] = later
-        for own in item.get("status", {}).get("conditions", ()) if item["kind"] == "Node" else ():
-            own["lastHeartbeatTime"] = later
-            own.setdefault("lastTransitionTime", now)
+        for condition in (
+            item.get("status", {}).get("conditions", ()) if item["kind"] == "Node" else ()
+        ):
+            condition["lastHeartbeatTime"] = later
+            condition.setdefault("lastTransitionTime", now)
     return Case(case.question, items, case.annotations | {TAKEN_AT: later})
 
 
@@ -142,7 +150,7 @@ def has_forecast(report: Raw) -> bool:
     """Return whether the replay expects somebody to act, so that the fixes matter too."""
     situations = ("preemption-will-help", "waiting-for-terminating", "fits-now")
     pods = report.get("explanations", ())
-    return any(own["situation"] in situations or own["scaleUp"] for own in pods) or not pods
+    return any(pod["situation"] in situations or pod["scaleUp"] for pod in pods) or not pods
 
 
 @pytest.mark.parametrize("name", incidents.FORECASTS)
@@ -180,15 +188,17 @@ def asked_objects(case: Case) -> Iterator[Raw]:
         return
     first, name = target.partition("/")[0], target.rpartition("/")[2]
     kind = "podgroup" if first == "pg" else first
-    named = [own for own in case.items if own["metadata"].get("name") == name]
+    named = [item for item in case.items if item["metadata"].get("name") == name]
     pods = case.of_kind("Pod")
-    if not any(own["kind"].lower() == kind for own in named):
-        asked = [own for own in pods if own in named]
-        yield from [own for own in asked if name_of(own) == target] or asked[:1]
+    if not any(candidate["kind"].lower() == kind for candidate in named):
+        asked = [pod for pod in pods if pod in named]
+        yield from [candidate for candidate in asked if name_of(candidate) == target] or asked[:1]
         return
-    yield from (own for own in named if own["kind"].lower() == kind)
-    pending = (own for own in pods if own.get("status", {}).get("phase") == "Pending")
-    yield from [own for own in pending if own["metadata"]["name"].startswith(name)][-1:]
+    yield from (candidate for candidate in named if candidate["kind"].lower() == kind)
+    pending = (pod for pod in pods if pod.get("status", {}).get("phase") == "Pending")
+    yield from [
+        candidate for candidate in pending if candidate["metadata"]["name"].startswith(name)
+    ][-1:]
 
 
 EVENTS_NOT_READ = ("batch.volcano.sh/", "scheduling.volcano.sh/", "kueue.x-k8s.io/")
@@ -206,7 +216,7 @@ def test_an_unknown_warning_reaches_the_short_screen() -> None:
             for owner in item["metadata"].get("ownerReferences", ())
         ]
         items += [o for o in case.items if (o["kind"], *name_of(o).split("/")) in keys]
-        items = [own for own in items if not own["apiVersion"].startswith(EVENTS_NOT_READ)]
+        items = [item for item in items if not item["apiVersion"].startswith(EVENTS_NOT_READ)]
         warned = dict(zip(("MoonRises", "TideTurns"), items, strict=False))
         events = (
             event(item, why, f"{why} again", lastTimestamp=None) for why, item in warned.items()
@@ -226,10 +236,10 @@ def unrelated(case: Case) -> list[Raw]:
 
     They are spread evenly and hold up no drain, so that the replay has the same result.
     """
-    hosts = [own for own in case.of_kind("Node") if not own.get("spec", {}).get("unschedulable")]
-    open_nodes = [own["metadata"]["name"] for own in hosts] or ["gone"]
-    nodes = [own["metadata"]["name"] for own in case.of_kind("Node")] or ["gone"]
-    pending = (own for own in case.of_kind("Pod") if not own.get("spec", {}).get("nodeName"))
+    hosts = [node for node in case.of_kind("Node") if not node.get("spec", {}).get("unschedulable")]
+    open_nodes = [host["metadata"]["name"] for host in hosts] or ["gone"]
+    nodes = [node["metadata"]["name"] for node in case.of_kind("Node")] or ["gone"]
+    pending = (pod for pod in case.of_kind("Pod") if not pod.get("spec", {}).get("nodeName"))
     here = name_of(next(pending, case.items[-1])).partition("/")[0]
     crashing = incidents.CRASHING
     found = [
@@ -249,7 +259,10 @@ def unrelated(case: Case) -> list[Raw]:
 
 
 def essence(report: Raw) -> list[tuple]:
-    return [(own.get("code"), own.get("facts"), own.get("leads")) for own in diagnoses(report)]
+    return [
+        (diagnosis.get("code"), diagnosis.get("facts"), diagnosis.get("leads"))
+        for diagnosis in diagnoses(report)
+    ]
 
 
 def test_unrelated_broken_pods_change_nothing() -> None:

@@ -32,9 +32,9 @@ def term(key: str) -> dict[str, Any]:
 def test_leave_host_network() -> None:
     """Every port goes: on the host's network each would get its hostPort back."""
     ports = [{"containerPort": 80, "hostPort": 80}, {"containerPort": 53, "protocol": "UDP"}]
-    own = {"hostNetwork": True, "containers": [{"name": "main", "ports": ports}]}
+    on_host = {"hostNetwork": True, "containers": [{"name": "main", "ports": ports}]}
     edit = LeaveHostNetwork()
-    before = pod("p", spec=own)
+    before = pod("p", spec=on_host)
     after = edit.apply_to_pod(before)
 
     assert not after.spec.host_network
@@ -55,8 +55,11 @@ def test_widen_pod_affinity() -> None:
     assert affinity is not None
     assert affinity.pod_affinity is not None
     assert affinity.pod_anti_affinity is not None
-    assert [own.topology_key for own in affinity.pod_affinity.required] == [RACK, ZONE]
-    assert [own.topology_key for own in affinity.pod_anti_affinity.required] == [RACK, HOST]
+    assert [required.topology_key for required in affinity.pod_affinity.required] == [RACK, ZONE]
+    assert [required.topology_key for required in affinity.pod_anti_affinity.required] == [
+        RACK,
+        HOST,
+    ]
     path = f"/affinity/podAffinity/{REQUIRED}/1/topologyKey"
     assert patch(edit, before) == ({"op": "replace", "path": path, "value": ZONE},)
     assert edit.message == (

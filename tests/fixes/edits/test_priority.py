@@ -42,9 +42,9 @@ def test_a_missing_class_is_created() -> None:
 
 @pytest.mark.parametrize("policy", ["Never", "PreemptLowerPriority"])
 def test_a_recreated_pod_keeps_nothing_that_the_api_server_computed(policy: str) -> None:
-    own = pod("wanted", priority=7, spec={"preemptionPolicy": policy})
+    wanted = pod("wanted", priority=7, spec={"preemptionPolicy": policy})
 
-    made = AllowPreemption(7, "").step(own, cluster(own))
+    made = AllowPreemption(7, "").step(wanted, cluster(wanted))
 
     assert CLASS % "/spec" in made.command
     assert made.command.endswith(f"{COMPUTED}' -o json | kubectl replace --force -f -")

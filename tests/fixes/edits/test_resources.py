@@ -60,14 +60,14 @@ def test_lower_overhead() -> None:
 
 
 def test_init_steps_first() -> None:
-    own = [
+    containers = [
         {"name": "proxy", "restartPolicy": "Always"},
         {"name": "one"},
         {"name": "log", "restartPolicy": "Always"},
         {"name": "two"},
     ]
     edit = InitStepsFirst(("one", "two"), ("proxy", "log"))
-    before = pod("p", spec={"initContainers": own})
+    before = pod("p", spec={"initContainers": containers})
     after = edit.apply_to_pod(before)
 
     assert [c.name for c in after.spec.init_containers] == ["one", "two", "proxy", "log"]
@@ -119,8 +119,8 @@ def test_a_workload_below_another_controller_is_not_patched() -> None:
     metadata = {"name": "web", "namespace": "default", "ownerReferences": [owner]}
     containers = [{"name": "main", "resources": {"requests": {"cpu": "2"}}}]
     raw = {"metadata": metadata, "spec": {"template": {"spec": {"containers": containers}}}}
-    own = {"kind": "StatefulSet", "name": "web", "controller": True}
-    waiting = pod("web-0", requests={"cpu": "2"}, metadata={"ownerReferences": [own]})
+    controller = {"kind": "StatefulSet", "name": "web", "controller": True}
+    waiting = pod("web-0", requests={"cpu": "2"}, metadata={"ownerReferences": [controller]})
     view = cluster(msgspec.convert(raw, StatefulSet), waiting)
     step = LowerRequest("main", "cpu", 2000, 1000).step(waiting, view)
 

@@ -55,7 +55,9 @@ def test_base_does_not_hide_the_finding() -> None:
 
     findings = report(PENDING, same, base=same).findings
 
-    assert [(own.rule, own.severity) for own in findings] == [("already-failing", "warning")]
+    assert [(finding.rule, finding.severity) for finding in findings] == [
+        ("already-failing", "warning")
+    ]
 
 
 @pytest.mark.parametrize(

@@ -13,15 +13,17 @@ def claim(name: str, **spec: str) -> str:
 
 
 def scaled_down(policy: str, reclaim: str = "Delete") -> tuple:
-    own = claims("1Gi") | {"persistentVolumeClaimRetentionPolicy": {"whenScaled": policy}}
+    workload_spec = claims("1Gi") | {"persistentVolumeClaimRetentionPolicy": {"whenScaled": policy}}
     volume = {"persistentVolumeReclaimPolicy": reclaim}
     stored = (
-        existing_set("db", "1", "a", "a", own=own),
+        existing_set("db", "1", "a", "a", workload_spec=workload_spec),
         claim("d-db-0"),
         claim("d-db-1", volumeName="v"),
         document("v1", "PersistentVolume", {"name": "v"}, spec=volume),
     )
-    return cluster(node("a"), *stored), [workload("StatefulSet", "db", 1, "1", own=own)]
+    return cluster(node("a"), *stored), [
+        workload("StatefulSet", "db", 1, "1", workload_spec=workload_spec)
+    ]
 
 
 def lost(data: str) -> list[tuple[str, str, str]]:

@@ -26,7 +26,11 @@ CASES: dict[str, Case] = {
     ),
     "a selector for other pods": (
         TWO,
-        [workload("Deployment", "x", 0, "1", own={"selector": {"matchLabels": {"app": "y"}}})],
+        [
+            workload(
+                "Deployment", "x", 0, "1", workload_spec={"selector": {"matchLabels": {"app": "y"}}}
+            )
+        ],
         [
             (
                 "immutable-field",
@@ -37,8 +41,8 @@ CASES: dict[str, Case] = {
         ],
     ),
     "a larger claim of a StatefulSet": (
-        cluster(node("a"), existing_set("db", "1", "a", own=claims("1Gi"))),
-        [workload("StatefulSet", "db", 1, "1", own=claims("2Gi"))],
+        cluster(node("a"), existing_set("db", "1", "a", workload_spec=claims("1Gi"))),
+        [workload("StatefulSet", "db", 1, "1", workload_spec=claims("2Gi"))],
         [
             (
                 "immutable-field",

@@ -137,7 +137,9 @@ def test_why_and_check_name_the_same_quota() -> None:
     state = why(there, WhyQuestion("rs/web", namespace="prod"), setup(Release())).workload
 
     assert state is not None
-    assert [(own.code, own.message) for own in state.not_created] == [("quota-exceeded", message)]
+    assert [(cause.code, cause.message) for cause in state.not_created] == [
+        ("quota-exceeded", message)
+    ]
     assert found(cluster(node("a"), quota(**{"limits.cpu": "1"})), web) == [
         (
             "not-created",

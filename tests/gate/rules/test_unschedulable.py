@@ -73,7 +73,7 @@ CASES: dict[str, Case] = {
     ),
     "a job takes as many places as it runs at once": (
         TWO,
-        [workload("Job", "x", None, "3", own={"parallelism": 3, "completions": 9})],
+        [workload("Job", "x", None, "3", workload_spec={"parallelism": 3, "completions": 9})],
         [
             (
                 "unschedulable",

@@ -28,7 +28,9 @@ def record(binaries: Path, operator: str, count: int, seed: str, file: Path) -> 
     if not is_cut_off():
         subprocess.run(["bash", Path(__file__).with_name("build.sh"), operator, built], check=True)
     leave_the_network()
-    cases = {own["id"]: own for own in (case(operator, seed, number) for number in range(count))}
+    cases = {
+        drawn["id"]: drawn for drawn in (case(operator, seed, number) for number in range(count))
+    }
     with (
         tempfile.TemporaryDirectory() as folder,
         OperatedPlane(binaries, Path(folder), built / operator) as plane,
@@ -38,11 +40,11 @@ def record(binaries: Path, operator: str, count: int, seed: str, file: Path) -> 
 
 
 def judge(*files: str) -> int:
-    records = [own for file in files for own in read(Path(file))]
+    records = [recorded for file in files for recorded in read(Path(file))]
     with tempfile.TemporaryDirectory() as folder:
-        found = {own["id"]: list(differences(own, Path(folder))) for own in records}
-    sys.stdout.writelines(f"{name}: {own}\n" for name in found for own in found[name])
-    failed, stuck = sum(map(bool, found.values())), sum("stuck" in own for own in records)
+        found = {recorded["id"]: list(differences(recorded, Path(folder))) for recorded in records}
+    sys.stdout.writelines(f"{name}: {difference}\n" for name in found for difference in found[name])
+    failed, stuck = sum(map(bool, found.values())), sum("stuck" in recorded for recorded in records)
     sys.stdout.write(f"{failed} of {len(records)} cases differ; {stuck} got stuck\n")
     return int(failed > 0 or not stuck)
 

@@ -38,15 +38,15 @@ def summary(pod: Raw) -> Raw:
 
 def _first_pods(record: Raw) -> list[Raw]:
     items = record["stuck" if record["paste"] == "start" else "before"]["items"]
-    return [own for own in items if own["kind"] == "Pod" and is_instance(own)]
+    return [item for item in items if item["kind"] == "Pod" and is_instance(item)]
 
 
 def is_done(record: Raw, pods: Sequence[Raw]) -> bool:
     """Whether all pods are new and Ready, and those of each set are alike."""
-    old = {own["metadata"]["uid"] for own in _first_pods(record)}
-    new = [own for own in pods if own["ready"] and own["uid"] not in old]
-    sizes = {(own["name"].rpartition("-")[0], own["cpu"]) for own in new}
-    are_alike = len({own["image"] for own in new}) == 1 and len(sizes) == len(dict(sizes))
+    old = {pod["metadata"]["uid"] for pod in _first_pods(record)}
+    new = [pod for pod in pods if pod["ready"] and pod["uid"] not in old]
+    sizes = {(pod["name"].rpartition("-")[0], pod["cpu"]) for pod in new}
+    are_alike = len({pod["image"] for pod in new}) == 1 and len(sizes) == len(dict(sizes))
     return len(new) == len(record["lags"]) and are_alike
 
 
@@ -67,11 +67,13 @@ def _upgrade(record: Raw) -> tuple[str, ...]:
 
 
 def _why(record: Raw) -> tuple[str, ...]:
-    return "why", next(own["name"] for own in record["after"] if not own["node"]), "-f", "stuck"
+    return "why", next(pod["name"] for pod in record["after"] if not pod["node"]), "-f", "stuck"
 
 
 def commands_for(record: Raw, folder: Path) -> list[str]:
-    return [own for own in _script(record, folder).splitlines() if own and not own.startswith("#")]
+    return [
+        line for line in _script(record, folder).splitlines() if line and not line.startswith("#")
+    ]
 
 
 def manifest_to_apply(record: Raw, folder: Path) -> Raw:
@@ -90,14 +92,14 @@ def _script(record: Raw, folder: Path) -> str:
     fixes = report["fixes"] if is_before else report["explanations"][0]["fixes"]["items"]
     for number, fix in enumerate(fixes, 1):
         moves = fix["steps"][0]["code"] == "move-pods"  # no operator has a part in that
-        if fix["replayed"] and not moves and all(own["command"] for own in fix["steps"]):
+        if fix["replayed"] and not moves and all(step["command"] for step in fix["steps"]):
             return answer(record, folder, *words, "--fix", str(number))
     return ""
 
 
 def _by_role(record: Raw, names: Sequence[str]) -> list[str]:
     """Hide which replica is which, if their lag decides the order. No snapshot shows it."""
-    labels = {own["metadata"]["name"]: own["metadata"]["labels"] for own in _first_pods(record)}
+    labels = {pod["metadata"]["name"]: pod["metadata"]["labels"] for pod in _first_pods(record)}
     if not any(record["lags"]):
         return list(names)
     return [labels[name].get("cnpg.io/instanceRole", name) for name in names]
@@ -106,11 +108,12 @@ def _by_role(record: Raw, names: Sequence[str]) -> list[str]:
 def _runs(record: Raw) -> Iterator[RolloutRun]:
     """Yield the simulation of the change in each order of events."""
     release = parse_release(record["version"])
-    items = (json.dumps(own).encode() for own in record["before"]["items"])
+    items = (json.dumps(item).encode() for item in record["before"]["items"])
     snapshot = snapshot_from_objects(items, release)
     new, old = (parse_manifests(json.dumps(record[key]), key) for key in ("new", "old"))
     steps = [
-        own.rollable for own in plan_delivery(ManifestChange(new, old), snapshot, release).targets
+        target.rollable
+        for target in plan_delivery(ManifestChange(new, old), snapshot, release).targets
     ]
     rollout = Rollout(control_plane(KubeScheduler(release)), snapshot, steps, deletes_old_pods=True)
     return (describe(rollout.simulate(choices)) for choices in every_order(MAX_ORDERS))
@@ -120,8 +123,8 @@ def _run_differences(record: Raw, run: RolloutRun) -> Iterator[str]:
     def names(keys: Iterable[str]) -> list[str]:
         return _by_role(record, [key.partition("/")[2] for key in keys if f"/{NAME}-" in key])
 
-    pending = [own["name"] for own in record["after"] if not own["node"]]
-    deleted = names(own.pod for own in run.timeline if own.event == "deleted")
+    pending = [pod["name"] for pod in record["after"] if not pod["node"]]
+    deleted = names(entry.pod for entry in run.timeline if entry.event == "deleted")
     pairs = {
         "order": (_by_role(record, record["deleted"]), deleted),
         "stuck": (_by_role(record, pending), names(run.stuck if run.outcome.stops else ())),
@@ -156,7 +159,9 @@ def differences(record: Raw, folder: Path) -> Iterator[str]:
     if record["paste"] != "before":
         yield from min((list(_run_differences(record, run)) for run in _runs(record)), key=len)
     if not record["trouble"] and not any(record["lags"]):  # then the order on the screen is right
-        shown = [own["pod"] for own in report["worst"]["timeline"] if own["event"] == "deleted"]
+        shown = [
+            entry["pod"] for entry in report["worst"]["timeline"] if entry["event"] == "deleted"
+        ]
         if shown != [f"{record['id']}/{name}" for name in record["deleted"]]:
             yield f"shown order: real {record['deleted']}, kschedx {shown}"
     if "stuck" in record:
@@ -164,7 +169,7 @@ def differences(record: Raw, folder: Path) -> Iterator[str]:
     if "rolled_back" in record:
         words = (*_upgrade(record)[:2], "--to", "old", "--base", "new", "-f", "stuck", "-o", "json")
         said = json.loads(answer(record, folder, *words, "--no-fixes", "--no-new-pods"))["outcome"]
-        real = "completes" if all(own["ready"] for own in record["rolled_back"]) else "deadlock"
+        real = "completes" if all(pod["ready"] for pod in record["rolled_back"]) else "deadlock"
         yield from [f"rollback: real {real}, kschedx {said}"] if said != real else ()
     if "commands" in record:
         yield from _fix_differences(record, folder)
@@ -179,7 +184,7 @@ def _why_differences(record: Raw, folder: Path) -> Iterator[str]:
     if has_rival and " batch" not in json.dumps(diagnosis):
         yield "why does not name the rival"
     has_old = len(record["deleted"]) < len(record["after"])
-    if has_old != any(own["code"] == "rollout-waits" for own in diagnosis["leads"]):
+    if has_old != any(lead["code"] == "rollout-waits" for lead in diagnosis["leads"]):
         yield f"why {'does not say' if has_old else 'says'} that old pods wait for this one"
 
 

@@ -53,16 +53,18 @@ def case(operator: str, seed: str, number: int) -> Raw:
     manifest["spec"] = spec | _resources("2")
     is_local = bool(trouble) or draw.random() < 0.5
     usual = "3" if trouble == "small nodes" else "4"
-    nodes = {f"{name}-n{own}": "3" if own == small else usual for own in range(size)}
+    nodes = {f"{name}-n{index}": "3" if index == small else usual for index in range(size)}
     machines = _machines(name, nodes, is_local=is_local)
     if trouble == "taint":
-        node = draw.choice([own for own in machines if own["kind"] == "Node"])
+        node = draw.choice([machine for machine in machines if machine["kind"] == "Node"])
         node["spec"] = {"taints": [{"key": "databases", "effect": "NoSchedule"}]}
     new = merged(manifest, {"spec": changes[change]})
     if operator == "eck":
         if paste in ("before", "start"):  # one patch changes only one node set
             one = {"nodeSets": [spec["nodeSets"][0] | {"count": size}]}
-            manifest, new = (own | {"spec": own["spec"] | one} for own in (manifest, new))
+            manifest, new = (
+                resource | {"spec": resource["spec"] | one} for resource in (manifest, new)
+            )
         manifest, new = _in_node_sets(manifest), _in_node_sets(new)
     return {
         "id": name,
@@ -143,7 +145,7 @@ def _eck(draw: random.Random, size: int, name: str, _: str) -> tuple[Raw, Raw]:
     spec = {
         "version": "9.1.0",
         "http": {"tls": {"selfSignedCertificate": {"disabled": True}}},
-        "nodeSets": [own | claims for own in sets if own["count"]],
+        "nodeSets": [node_set | claims for node_set in sets if node_set["count"]],
     }
     return spec, {
         "image": {"version": "9.2.0"},
@@ -157,7 +159,7 @@ def _in_node_sets(manifest: Raw) -> Raw:
     spec = dict(manifest["spec"])
     pod = {key: spec.pop(key) for key in ("priorityClassName", "tolerations") if key in spec}
     pod["containers"] = [{"name": "elasticsearch", "resources": spec.pop("resources")}]
-    spec["nodeSets"] = [own | {"podTemplate": {"spec": pod}} for own in spec["nodeSets"]]
+    spec["nodeSets"] = [node_set | {"podTemplate": {"spec": pod}} for node_set in spec["nodeSets"]]
     return manifest | {"spec": spec}
 
 

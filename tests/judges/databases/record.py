@@ -81,7 +81,7 @@ class Recorder:
         return {"apiVersion": "v1", "kind": "List", "items": items}
 
     def _pods(self, case: Raw) -> list[Raw]:
-        return [summary(own) for own in self._list("v1", "Pod", case["id"]) if is_instance(own)]
+        return [summary(pod) for pod in self._list("v1", "Pod", case["id"]) if is_instance(pod)]
 
     def _prepare(self, cases: Mapping[str, Raw]) -> None:
         databases = self._databases
@@ -107,15 +107,19 @@ class Recorder:
 
     def _head(self, case: Raw) -> Raw:
         """Return what a record keeps of its case."""
-        kept = {key: own for key, own in case.items() if key not in ("objects", "rivals", "spares")}
+        kept = {
+            key: value for key, value in case.items() if key not in ("objects", "rivals", "spares")
+        }
         return kept | {"version": self._plane.api.call("GET", "/version")[1]["gitVersion"]}
 
     def _starts(self, cases: list[Raw]) -> list[Raw]:
         records = [self._head(case) | {"stuck": self._dump(case)} for case in cases]
-        for own in records:
-            own["after"] = [summary(pod) for pod in own["stuck"]["items"] if pod["kind"] == "Pod"]
-        self._paste(records, lambda own: is_done(own, self._pods(own)))
-        return [own | {"fixed": self._pods(own)} for own in records]
+        for record in records:
+            record["after"] = [
+                summary(pod) for pod in record["stuck"]["items"] if pod["kind"] == "Pod"
+            ]
+        self._paste(records, lambda waiting: is_done(waiting, self._pods(waiting)))
+        return [fixed_one | {"fixed": self._pods(fixed_one)} for fixed_one in records]
 
     def _upgrades(self, cases: Mapping[str, Raw]) -> list[Raw]:
         databases, records = self._databases, []
@@ -123,63 +127,72 @@ class Recorder:
             records.append(self._head(case) | {"before": self._dump(case)})
             databases.deleted[name].clear()
             databases.lowest[name] = len(databases.ready[name])
-        self._paste([own for own in records if own["paste"] == "before"], lambda _: True)
+        self._paste([record for record in records if record["paste"] == "before"], lambda _: True)
         self._wait()
         # A deletion in another case would put a rival into back-off, so these cases take turns.
         racing = [
             name for name in cases if cases[name]["rivals"] and cases[name]["paste"] != "before"
         ]
-        new = {own["id"]: manifest_to_apply(own, self._folder) for own in records}
+        new = {record["id"]: manifest_to_apply(record, self._folder) for record in records}
         for name in dict.fromkeys((*racing, *cases)):
             self._plane.change(new[name], {"spec": new[name]["spec"]})
             if name in racing:
-                self._wait(lambda own=databases.deleted[name]: bool(own), _BACK_OFF_SECONDS)
+                self._wait(lambda deleted=databases.deleted[name]: bool(deleted), _BACK_OFF_SECONDS)
         self._wait()
-        for node in (own for case in cases.values() for own in case["spares"]):
+        for node in (spare for case in cases.values() for spare in case["spares"]):
             self._plane.create(node)
         # Zalando's operator still waits for the new pod at first, and has given up later.
-        self._end([own for own in records if own["paste"] in ("early", "rollback")])
-        undone = [own for own in records if own["paste"] == "rollback"]
-        for own in undone:
-            self._plane.change(own["old"], {"spec": own["old"]["spec"]})
+        self._end([record for record in records if record["paste"] in ("early", "rollback")])
+        undone = [record for record in records if record["paste"] == "rollback"]
+        for undone_one in undone:
+            self._plane.change(undone_one["old"], {"spec": undone_one["old"]["spec"]})
         self._wait(still=PATIENCE_SECONDS + SYNC_SECONDS)
-        self._end([own for own in records if "after" not in own])
-        for own in undone:
-            own["rolled_back"] = self._pods(own)
+        self._end([record for record in records if "after" not in record])
+        for undone_one in undone:
+            undone_one["rolled_back"] = self._pods(undone_one)
         return records
 
     def _end(self, records: list[Raw]) -> None:
         """Note how the upgrades stand, and paste a fix into those that are stuck."""
         databases = self._databases
-        for own in records:
-            own["deleted"] = list(databases.deleted[own["id"]].values())
-            own |= {"lowest": databases.lowest[own["id"]], "after": self._pods(own)}
-            if not all(pod["node"] for pod in own["after"]):
-                own["stuck"] = self._dump(own)
-        stuck = [own for own in records if "stuck" in own and own["paste"] in ("early", "late")]
-        self._paste(stuck, lambda own: is_done(own, self._pods(own)))
-        for own in stuck:
-            own |= {"fixed": self._pods(own), "lowest_with_fix": databases.lowest[own["id"]]}
+        for recorded in records:
+            recorded["deleted"] = list(databases.deleted[recorded["id"]].values())
+            recorded |= {"lowest": databases.lowest[recorded["id"]], "after": self._pods(recorded)}
+            if not all(pod["node"] for pod in recorded["after"]):
+                recorded["stuck"] = self._dump(recorded)
+        stuck = [
+            record
+            for record in records
+            if "stuck" in record and record["paste"] in ("early", "late")
+        ]
+        self._paste(stuck, lambda waiting: is_done(waiting, self._pods(waiting)))
+        for recorded in stuck:
+            recorded |= {
+                "fixed": self._pods(recorded),
+                "lowest_with_fix": databases.lowest[recorded["id"]],
+            }
 
     def _paste(self, records: list[Raw], has_worked: Callable[[Raw], bool]) -> None:
-        for own in records:
-            own["commands"] = commands_for(own, self._folder)
-        records = [own for own in records if own["commands"]]
+        for recorded in records:
+            recorded["commands"] = commands_for(recorded, self._folder)
+        records = [record for record in records if record["commands"]]
         shells = [
             subprocess.Popen(
-                ["bash", "-ec", "\n".join(own["commands"])],
+                ["bash", "-ec", "\n".join(record["commands"])],
                 env=self._shell,
                 text=True,
                 stdout=subprocess.DEVNULL,
                 stderr=subprocess.PIPE,
             )
-            for own in records
+            for record in records
         ]
         self._wait(
-            lambda: None not in [own.poll() for own in shells] and all(map(has_worked, records)),
+            lambda: (
+                None not in [process.poll() for process in shells] and all(map(has_worked, records))
+            ),
             still=2,
         )
-        for own, shell in zip(records, shells, strict=True):
+        for recorded, shell in zip(records, shells, strict=True):
             shell.kill()
             error = shell.communicate()[1]
-            own |= {"refused": error or "it does not end"} if shell.returncode else {}
+            recorded |= {"refused": error or "it does not end"} if shell.returncode else {}

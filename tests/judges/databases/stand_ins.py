@@ -30,7 +30,9 @@ Answer = Callable[[str, Raw], Raw]
 
 
 def is_ready(pod: Raw) -> bool:
-    met = {own["type"]: own["status"] for own in pod["status"].get("conditions", ())}
+    met = {
+        condition["type"]: condition["status"] for condition in pod["status"].get("conditions", ())
+    }
     return met.get("Ready") == "True" and "deletionTimestamp" not in pod["metadata"]
 
 
@@ -155,10 +157,15 @@ class Patronis(Databases):
         if path == "/failover":
             self.promote(case, int(body["member"].rpartition("-")[2]))
         members = [
-            {"name": own, "role": "leader", "state": "running"}
-            if own == self._leaders[case]
-            else {"name": own, "role": "replica", "state": "streaming", "lag": self._lag(case, own)}
-            for own in sorted(self.ready[case])
+            {"name": member, "role": "leader", "state": "running"}
+            if member == self._leaders[case]
+            else {
+                "name": member,
+                "role": "replica",
+                "state": "streaming",
+                "lag": self._lag(case, member),
+            }
+            for member in sorted(self.ready[case])
         ]
         settings = {
             "ttl": 30,
@@ -234,8 +241,8 @@ class Elasticsearches(Databases):
     def __init__(self, server: str, cases: Mapping[str, Raw], folder: Path) -> None:
         super().__init__(server, cases, folder)
         lines = ["127.0.0.1 localhost"]
-        for case, own in cases.items():  # ECK calls the pods by their names
-            for node_set in own["old"]["spec"]["nodeSets"]:
+        for case, members in cases.items():  # ECK calls the pods by their names
+            for node_set in members["old"]["spec"]["nodeSets"]:
                 service = f"{NAME}-es-{node_set['name']}"
                 pods = (f"{service}-{number}" for number in range(node_set["count"]))
                 lines += (f"{self._address(case, pod)} {pod}.{service}.{case}" for pod in pods)
@@ -258,7 +265,7 @@ class Elasticsearches(Databases):
             self._sync(pod)
 
     def _answer(self, case: str, name: str, path: str, body: Raw) -> Raw | list[Raw]:
-        nodes = {own: {"name": own, "version": "9.1.0"} for own in list(self.ready[case])}
+        nodes = {member: {"name": member, "version": "9.1.0"} for member in list(self.ready[case])}
         match path.partition("?")[0].split("/")[1:]:
             case ["_nodes", node, "shutdown"]:
                 return {"nodes": [{"node_id": node, "type": "RESTART", "status": "COMPLETE"}]}

@@ -85,7 +85,8 @@ def disturbed_verdicts(plain: Result) -> Iterator[tuple[str, str, str]]:
 
 def _scraps(text: str) -> list[object]:
     return [
-        (own.form, own.command.namespace, own.drafts, own.events) for own in Scanner(text).scraps()
+        (scrap.form, scrap.command.namespace, scrap.drafts, scrap.events)
+        for scrap in Scanner(text).scraps()
     ]
 
 

@@ -56,13 +56,13 @@ def answer(args: Sequence[str], content: str, *, fixes: bool = False) -> Result:
         return Result({}, {}, said.err, (args, content))
     report = json.loads(said.out)
     codes = {
-        f"{pod['namespace']}/{pod['name']}": own["diagnosis"]["code"]
-        for own in report.get("explanations", ())
-        for pod in own["pods"]
+        f"{pod['namespace']}/{pod['name']}": explanation["diagnosis"]["code"]
+        for explanation in report.get("explanations", ())
+        for pod in explanation["pods"]
     }
     named = [report["workload"]] if report.get("workload") else []
-    for own in (*named, *report.get("lacking", ()), *report.get("stuck", ())):
-        codes[f"{own['kind']} {own['name']}"] = own["diagnosis"]["code"]
+    for entry in (*named, *report.get("lacking", ()), *report.get("stuck", ())):
+        codes[f"{entry['kind']} {entry['name']}"] = entry["diagnosis"]["code"]
     return Result(codes, report, said.err, (args, content))
 
 
@@ -93,16 +93,16 @@ def verdict(whole: Result, text: Result) -> tuple[str, str]:
         elif said is not None and _also_holds(said, key, whole):
             result = MORE_GENERAL
         found.append((result, f"{right} -> {said}"))
-    return max(found, key=lambda own: (_ORDER.index(own[0]), own[1]))
+    return max(found, key=lambda entry: (_ORDER.index(entry[0]), entry[1]))
 
 
 def _is_confirmed(key: str, text: Result) -> bool:
     """Whether the replay of the text gives exactly the scheduler's recorded message."""
     return any(
         f"{pod['namespace']}/{pod['name']}" == key
-        and (own["agreement"] or {}).get("status") == "agrees"
-        for own in text.report.get("explanations", ())
-        for pod in own["pods"]
+        and (explanation["agreement"] or {}).get("status") == "agrees"
+        for explanation in text.report.get("explanations", ())
+        for pod in explanation["pods"]
     )
 
 
@@ -138,7 +138,9 @@ def followed_fixes(record: Raw, text: Result) -> Iterator[tuple[str, str, str]]:
             yield "fixes", result, f"{fix['message']}: {said}"
         elif command := fix["steps"][0]["command"]:
             whole = answer(text.question[0], json.dumps(record["cluster"]), fixes=True)
-            commands = {step["command"] for _, own in _fixes(whole.report) for step in own["steps"]}
+            commands = {
+                step["command"] for _, offered in _fixes(whole.report) for step in offered["steps"]
+            }
             yield "manual commands", SAME if command in commands else WRONG, command
 
 
@@ -160,9 +162,9 @@ def _fixes(value: Any, pod: str = "") -> Iterator[tuple[str, Raw]]:
         if "agreement" in value:
             pod = "{namespace}/{name}".format(**value["pods"][0])
         yield from [(pod, value)] if "replayed" in value and "steps" in value else ()
-        value = [own for key, own in value.items() if key != "avoid"]
-    for own in value if isinstance(value, list) else ():
-        yield from _fixes(own, pod)
+        value = [part for key, part in value.items() if key != "avoid"]
+    for member in value if isinstance(value, list) else ():
+        yield from _fixes(member, pod)
 
 
 def records(folder: Path) -> Iterator[Raw]:

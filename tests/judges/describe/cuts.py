@@ -33,17 +33,21 @@ class Judge:
 
     def __init__(self, record: Raw, texts: dict[str, str]) -> None:
         self._cluster = json.dumps(record["cluster"])
-        pods = (own for own in record["cluster"]["items"] if own["kind"] == "Pod")
-        self._pods = {"{namespace}/{name}".format(**own["metadata"]): own for own in pods}
+        pods = (item for item in record["cluster"]["items"] if item["kind"] == "Pod")
+        self._pods = {"{namespace}/{name}".format(**pod["metadata"]): pod for pod in pods}
         self._objects = list(map(_lines_of, re.split(r"(?m)^(?=Name: )", texts["describe"])[1:]))
         tables = (text for name, text in texts.items() if name != "describe")
-        self._tables = [[Line(own, "", "") for own in text.splitlines()] for text in tables if text]
+        self._tables = [
+            [Line(line, "", "") for line in text.splitlines()] for text in tables if text
+        ]
         self._whole = cache(self._from_json)
 
     def cuts(self, draw: Random, count: int) -> Iterator[tuple[list[Line], str]]:
         """Yield runs of lines, and pairs of them, each with its text."""
-        stuck = [own for own in self._objects if any("  Warning " in line.text for line in own)]
-        everything = [line for own in self._objects for line in own]
+        stuck = [
+            block for block in self._objects if any("  Warning " in line.text for line in block)
+        ]
+        everything = [line for block in self._objects for line in block]
         for number in range(count if everything else 0):
             main = draw.choice(stuck or self._objects)
             if number % 3 == 0:
@@ -52,10 +56,10 @@ class Judge:
                 pieces = [_run(draw, draw.choice((main, near, everything)))]
             else:
                 # Nothing tells the end of one object from that of another one of its kind.
-                others = [own for own in self._objects if own[0].kind != main[0].kind]
+                others = [block for block in self._objects if block[0].kind != main[0].kind]
                 other = draw.choice((main, draw.choice([*others, *self._tables, main])))
                 second = _run(draw, other)
-                if other is not main and all(_OF_ANY_KIND.match(own.text) for own in second):
+                if other is not main and all(_OF_ANY_KIND.match(line.text) for line in second):
                     second = other  # those lines might be the start of the first piece
                 pieces = draw.sample([_run(draw, main), second], 2)
             texts = ("\n".join(line.text for line in piece) for piece in pieces)
@@ -71,39 +75,47 @@ class Judge:
             if "unnamed" in sentence if is_command else _NO_NAME.search(sentence):
                 yield f"no name: {sentence}"
         explained = said.report.get("explanations", ())
-        waiting = [own for own in explained if own["diagnosis"]["state"].startswith("is Pending")]
-        if sum(len(own["pods"]) for own in waiting) > len(self._pods):
+        waiting = [
+            candidate
+            for candidate in explained
+            if candidate["diagnosis"]["state"].startswith("is Pending")
+        ]
+        if sum(len(candidate["pods"]) for candidate in waiting) > len(self._pods):
             yield "more pods than there are"
-        for own in explained:
-            yield from self._false_statements(own, lines, said)
+        for explanation in explained:
+            yield from self._false_statements(explanation, lines, said)
         yield from self._lost_causes(lines, said)
 
-    def _false_statements(self, own: Raw, lines: Sequence[Line], said: Result) -> Iterator[str]:
-        pod, diagnosis = own["pods"][0], own["diagnosis"]
+    def _false_statements(
+        self, explanation: Raw, lines: Sequence[Line], said: Result
+    ) -> Iterator[str]:
+        pod, diagnosis = explanation["pods"][0], explanation["diagnosis"]
         shown = dict.fromkeys(line.key for line in lines if line.kind == "Pod")
         keys = [key for key in self._pods if key.endswith(f"/{pod['name']}")]
         if pod["name"] == "unnamed":
             keys = [key for key in shown if key in self._pods] or list(self._pods)
         if not keys:
-            yield f"no such pod: {own['message']}"
+            yield f"no such pod: {explanation['message']}"
         # The text then shows an earlier state, and nothing shows that.
         if any(self._lacks_later_events(key, lines) for key in keys):
             return
-        found = [list(self._differences(key, diagnosis, own, said)) for key in keys]
+        found = [list(self._differences(key, diagnosis, explanation, said)) for key in keys]
         yield from min(found, key=len, default=())
 
-    def _differences(self, key: str, diagnosis: Raw, own: Raw, said: Result) -> Iterator[str]:
+    def _differences(
+        self, key: str, diagnosis: Raw, explanation: Raw, said: Result
+    ) -> Iterator[str]:
         pod, state = self._pods[key], diagnosis["state"]
         node = pod["spec"].get("nodeName", "")
         if state.startswith("is Pending") and pod["status"]["phase"] != "Pending":
-            yield f"is not Pending: {own['message']}"
+            yield f"is not Pending: {explanation['message']}"
         if (named := re.search(r" on (\S+)$", state)) and not node.startswith(named[1]):
-            yield f"is on another node: {own['message']}"
+            yield f"is on another node: {explanation['message']}"
         whole = self._whole(key)
-        explanations = [own | {"pods": [pod["metadata"]]}]
+        explanations = [explanation | {"pods": [pod["metadata"]]}]
         alone = said._replace(codes={key: diagnosis["code"]}, report={"explanations": explanations})
         if (found := verdict(whole, alone))[0] == WRONG:
-            yield f"another cause, {found[1]}: {own['message']}"
+            yield f"another cause, {found[1]}: {explanation['message']}"
         block = next((lines for lines in self._objects if lines[0][1:] == ("Pod", key)), [])
         for sentence in diagnosis["story"] if diagnosis["code"].endswith("-not-read") else ():
             if sentence.startswith(_FIELDS) and "at least" not in sentence:
@@ -117,7 +129,9 @@ class Judge:
         return whole._replace(codes={key: whole.codes.get(key, "")})
 
     def _rows(self, kind: str, key: str) -> list[Line]:
-        block = next((own for own in self._objects if own[0][1:] == (kind, key)), [])
+        block = next(
+            (described for described in self._objects if described[0][1:] == (kind, key)), []
+        )
         return [line for line in block if _ROW.fullmatch(line.text)]
 
     def _lacks_later_events(self, key: str, lines: Sequence[Line]) -> bool:
@@ -152,11 +166,11 @@ class Judge:
 
 def _lines_of(block: str) -> list[Line]:
     signs = {"Pod": "Node", "Node": "Roles", "claim": "Volume", "volume": "Claim"}
-    kind = next((own for own, label in signs.items() if f"\n{label}:" in block), "other")
+    kind = next((field for field, label in signs.items() if f"\n{label}:" in block), "other")
     name, namespace = (
         "".join(re.findall(rf"(?m)^{label}: +(\S+)", block)[:1]) for label in ("Name", "Namespace")
     )
-    return [Line(own, kind, f"{namespace}/{name}") for own in block.splitlines()]
+    return [Line(line, kind, f"{namespace}/{name}") for line in block.splitlines()]
 
 
 def _run(draw: Random, lines: list[Line]) -> list[Line]:
@@ -168,11 +182,11 @@ def _run(draw: Random, lines: list[Line]) -> list[Line]:
 def _texts(value: object, name: str = "", *, with_all: bool = False) -> Iterator[str]:
     """Yield the sentences and the commands of a report, or all its texts."""
     if isinstance(value, dict):
-        for key, own in value.items():
-            yield from _texts(own, key, with_all=with_all)
+        for key, part in value.items():
+            yield from _texts(part, key, with_all=with_all)
     elif isinstance(value, list):
-        for own in value:
-            yield from _texts(own, name, with_all=with_all)
+        for part in value:
+            yield from _texts(part, name, with_all=with_all)
     elif isinstance(value, str) and (with_all or name in _TOLD):
         yield value
 

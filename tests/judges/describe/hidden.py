@@ -47,7 +47,7 @@ OLD: Final = {
 
 def _without(value: Any, ends: tuple[str, ...], path: str) -> Any:
     if isinstance(value, list):
-        return [_without(own, ends, path) for own in value]
+        return [_without(member, ends, path) for member in value]
     if not isinstance(value, dict):
         return value
     paths = {key: f"{path}.{key}" for key in value}
@@ -57,7 +57,7 @@ def _without(value: Any, ends: tuple[str, ...], path: str) -> Any:
 
 
 def _agreements(result: Result) -> list[Any]:
-    return [own["agreement"] for own in result.report.get("explanations", ())]
+    return [explanation["agreement"] for explanation in result.report.get("explanations", ())]
 
 
 def deciding_field(record: Raw, whole: Result, text: Result, *, is_old: bool) -> str:
@@ -73,7 +73,7 @@ def deciding_field(record: Raw, whole: Result, text: Result, *, is_old: bool) ->
                 return f"the diagnosis depends on {name}"
             if not changes_message and _agreements(twin) != _agreements(whole):
                 changes_message = f"the message depends on {name}"
-    has_message = any(own and own["recorded"] for own in _agreements(whole))
+    has_message = any(agreement and agreement["recorded"] for agreement in _agreements(whole))
     return changes_message or (
         "not explained" if has_message or not _agreements(whole) else "no message"
     )

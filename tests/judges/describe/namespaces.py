@@ -54,13 +54,17 @@ def namespace_faults(record: Raw) -> Iterator[str]:
             args.insert(1, f"{named['kind'].lower()}/{named['name']}")
         whole = answer([*args, "--complete"], record["cluster"])
         if not said.report.get("asked"):  # or its only Pending pod
-            whole = whole._replace(codes={k: own for k, own in whole.codes.items() if " " not in k})
+            whole = whole._replace(
+                codes={k: code for k, code in whole.codes.items() if " " not in k}
+            )
         result, codes = verdict(whole, said)
         is_refusal = any(" " in key for key in whole.codes) and not whole.report["explanations"]
         codes_of_pods = whole.codes.values() if content != text else ()  # it has the volumes
         needed = [_TOLD[code] for code in codes_of_pods if code in _TOLD]
-        told = json.dumps([own["diagnosis"] for own in said.report.get("explanations", ())])
-        is_vague = is_refusal or not all(re.search(own, told) for own in needed)
+        told = json.dumps(
+            [explanation["diagnosis"] for explanation in said.report.get("explanations", ())]
+        )
+        is_vague = is_refusal or not all(re.search(pattern, told) for pattern in needed)
         if result not in (SAME, MORE_GENERAL) and (result != NOT_READ or is_vague):
             yield f"{result}: {codes}"
         elif whole.report["finding"] and not said.report["finding"]:

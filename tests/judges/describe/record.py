@@ -70,8 +70,8 @@ def generated_cases(seed: str) -> Iterator[Raw]:
 def as_question(case: Raw) -> Raw:
     """Ask about the pod of a generated case."""
     objects = case["objects"]
-    spaces = {own["metadata"].get("namespace") for own in objects} - {None}
-    spaces -= {own["metadata"]["name"] for own in objects if own["kind"] == "Namespace"}
+    spaces = {member["metadata"].get("namespace") for member in objects} - {None}
+    spaces -= {member["metadata"]["name"] for member in objects if member["kind"] == "Namespace"}
     # The API server takes events only in a namespace that exists.
     objects += (_namespace(name) for name in sorted(spaces))
     return {"id": case["id"], "args": ["why", case["pod"], "--complete"], "objects": objects}
@@ -92,7 +92,9 @@ def _objects_now(path: Path) -> list[Raw]:
     items = [item for each in documents for item in each.get("items", [each])]
     items = json.loads(json.dumps(items, default=lambda at: f"{at:%Y-%m-%dT%H:%M:%SZ}"))
     told = {e["involvedObject"]["name"] for e in items if e.get("reason") == "FailedScheduling"}
-    pods = (own for own in items if own["kind"] == "Pod" and own["metadata"]["name"] not in told)
+    pods = (
+        item for item in items if item["kind"] == "Pod" and item["metadata"]["name"] not in told
+    )
     return [*items, *(event for pod in pods for event in _scheduler_event(pod))]
 
 
@@ -101,10 +103,16 @@ def _scheduler_event(pod: Raw) -> Iterator[Raw]:
 
     Many cases lack the event.
     """
-    for own in pod.get("status", {}).get("conditions", []):
-        if own.get("reason") in ("Unschedulable", "SchedulerError") and own.get("message"):
+    for condition in pod.get("status", {}).get("conditions", []):
+        if condition.get("reason") in ("Unschedulable", "SchedulerError") and condition.get(
+            "message"
+        ):
             about = {key: pod["metadata"].get(key, "default") for key in ("name", "namespace")}
-            at = own.get("lastTransitionTime") or pod["metadata"].get("creationTimestamp") or _now()
+            at = (
+                condition.get("lastTransitionTime")
+                or pod["metadata"].get("creationTimestamp")
+                or _now()
+            )
             yield {
                 "apiVersion": "v1",
                 "kind": "Event",
@@ -112,7 +120,7 @@ def _scheduler_event(pod: Raw) -> Iterator[Raw]:
                 "involvedObject": {"kind": "Pod", **about},
                 "type": "Warning",
                 "reason": "FailedScheduling",
-                "message": own["message"],
+                "message": condition["message"],
                 "source": {"component": pod["spec"].get("schedulerName", "default-scheduler")},
                 "firstTimestamp": at,
                 "lastTimestamp": at,
@@ -160,13 +168,15 @@ class Recorder:
         """Store the objects. With `pause`, a scheduler sees all others before the Pending pod."""
         uids = {}
         for item in objects:
-            own = item["metadata"]
-            own.pop("resourceVersion", None)
-            own.setdefault("creationTimestamp", _now())
-            own.setdefault("uid", f"{item['kind']}-{own.get('namespace')}-{own['name']}")
-            if "deletionTimestamp" in own:
-                own.setdefault("deletionGracePeriodSeconds", 30)
-            uids[item["kind"], own["name"]] = own["uid"]
+            metadata = item["metadata"]
+            metadata.pop("resourceVersion", None)
+            metadata.setdefault("creationTimestamp", _now())
+            metadata.setdefault(
+                "uid", f"{item['kind']}-{metadata.get('namespace')}-{metadata['name']}"
+            )
+            if "deletionTimestamp" in metadata:
+                metadata.setdefault("deletionGracePeriodSeconds", 30)
+            uids[item["kind"], metadata["name"]] = metadata["uid"]
         for item in sorted(objects, key=generated.is_pending):
             if about := item.get("involvedObject"):
                 about.setdefault("namespace", item["metadata"].get("namespace", "default"))
@@ -235,18 +245,18 @@ class Recorder:
                 del self._lists[path]
                 continue
             head = {"apiVersion": said["apiVersion"], "kind": said["kind"].removesuffix("List")}
-            own = (
+            leases = (
                 i
                 for i in said["items"]
                 if "apiserver.kubernetes.io/identity" not in i["metadata"].get("labels", ())
             )
-            items += [head | item for item in own]
+            items += [head | item for item in leases]
         metadata = {"annotations": {TAKEN_AT: _now()}}
         return {"apiVersion": "v1", "kind": "List", "metadata": metadata, "items": items}
 
     def _texts(self, tables: Sequence[str], kubectl: Path) -> dict[str, str]:
         resources = ",".join(filter(None, self._lists.values()))
-        commands = {"describe": f"describe {resources} -A"} | {own: own for own in tables}
+        commands = {"describe": f"describe {resources} -A"} | {table: table for table in tables}
         return {name: self.run(kubectl, command) for name, command in commands.items()}
 
     def run(self, kubectl: Path, command: str) -> str:

@@ -31,10 +31,10 @@ def scaled_cases(seed: str) -> Iterator[Raw]:
 def _scaled(case: Raw) -> Raw | None:
     draw, objects = random.Random(case["id"]), case["objects"]
     (pod,) = filter(generated.is_pending, objects)
-    nodes = {own["metadata"]["name"]: own for own in objects if own["kind"] == "Node"}
-    if not nodes or any("ephemeral" in own for own in pod["spec"].get("volumes", ())):
+    nodes = {item["metadata"]["name"]: item for item in objects if item["kind"] == "Node"}
+    if not nodes or any("ephemeral" in volume for volume in pod["spec"].get("volumes", ())):
         return None
-    largest = max(amount("cpu", own["status"]["allocatable"]["cpu"]) for own in nodes.values())
+    largest = max(amount("cpu", node["status"]["allocatable"]["cpu"]) for node in nodes.values())
     resources = pod["spec"]["containers"][0].setdefault("resources", {})
     resources.get("limits", {}).pop("cpu", None)
     resources.setdefault("requests", {})["cpu"] = f"{largest * 2 // draw.choice((5, 7, 9))}m"
@@ -47,7 +47,7 @@ def _scaled(case: Raw) -> Raw | None:
             return None
         if closed_after and count >= closed_after:
             spec = nodes[selected[0]].setdefault("spec", {})
-            if any(own in spec.get("taints", ()) for own in (_TAINT, _CORDON)):
+            if any(mark in spec.get("taints", ()) for mark in (_TAINT, _CORDON)):
                 return None  # the pod tolerates it
             spec["taints"] = [*spec.get("taints", ()), taint := draw.choice((_TAINT, _CORDON))]
             spec["unschedulable"] = taint is _CORDON
@@ -74,13 +74,15 @@ def _owners(pod: Raw, name: str) -> list[Raw]:
     spec = {key: value for key, value in pod["spec"].items() if key not in added}
     labels = metadata.get("labels", {}) | {"deployment": name}
     above: Raw = {}
-    for kind, own in (("Deployment", name), ("ReplicaSet", f"{name}-{_HASH}")):
+    for kind, its_name in (("Deployment", name), ("ReplicaSet", f"{name}-{_HASH}")):
         labels = labels | ({"pod-template-hash": _HASH} if above else {})
         template = {"metadata": {"labels": labels}, "spec": copy.deepcopy(spec)}
-        identity = {"name": own, "namespace": metadata["namespace"], "uid": own}
+        identity = {"name": its_name, "namespace": metadata["namespace"], "uid": its_name}
         head = {"apiVersion": "apps/v1", "kind": kind}
         body = {"selector": {"matchLabels": labels}, "template": template}
         found.append(head | {"metadata": identity | above, "spec": body})
-        above = {"ownerReferences": [head | {"name": own, "uid": own, "controller": True}]}
+        above = {
+            "ownerReferences": [head | {"name": its_name, "uid": its_name, "controller": True}]
+        }
     metadata |= above | {"name": f"{name}-{_HASH}-waits", "labels": labels}
     return found

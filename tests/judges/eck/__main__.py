@@ -23,7 +23,7 @@ match sys.argv[1:]:
         Path(file).write_bytes(gzip.compress(answers, mtime=0))
     case ["judge", file]:
         records = [*map(json.loads, gzip.decompress(Path(file).read_bytes()).splitlines())]
-        pairs = [(real_rounds(own), simulated_rounds(own)) for own in records]
+        pairs = [(real_rounds(record), simulated_rounds(record)) for record in records]
         wrong = [f"{n}: real {a}, simulated {b}\n" for n, (a, b) in enumerate(pairs) if a != b]
         sys.stdout.writelines([*wrong, f"{len(wrong)} of {len(records)} cases differ\n"])
         raise SystemExit(bool(wrong) or not records)

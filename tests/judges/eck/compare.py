@@ -39,7 +39,7 @@ def draw_upgrade(seed: str) -> Raw:
 
 
 def real_rounds(record: Raw) -> list[list[str]]:
-    return [sorted(own) for own in record["Rounds"]]
+    return [sorted(names) for names in record["Rounds"]]
 
 
 def simulated_rounds(record: Raw) -> list[list[str]]:
@@ -53,9 +53,9 @@ def simulated_rounds(record: Raw) -> list[list[str]]:
     for name, group in groupby(record["Pods"], lambda pod: pod["Set"].removeprefix("x-es-")):
         real = list(group)
         owner, *pods = operators.eck("x", "1", *"a" * len(real), node_set=name, roles="")
-        for own in (owner["spec"]["template"], *pods):
-            own["metadata"]["labels"] |= real[0]["Labels"] | {f"{operators.ECK}/cluster-name": "x"}
-            own["spec"]["containers"][0]["image"] = f"elasticsearch:{record['From']}"
+        for part in (owner["spec"]["template"], *pods):
+            part["metadata"]["labels"] |= real[0]["Labels"] | {f"{operators.ECK}/cluster-name": "x"}
+            part["spec"]["containers"][0]["image"] = f"elasticsearch:{record['From']}"
         items += (owner, *pods)
     change = (
         {"images": [("", f"elasticsearch:{record['To']}")]}
@@ -64,6 +64,6 @@ def simulated_rounds(record: Raw) -> list[list[str]]:
     )
     timeline = operators.upgrade(cluster(*items), "elasticsearch/x", **change).worst.timeline
     deleted = groupby(
-        (own for own in timeline if own.event == "deleted"), lambda own: own.at_seconds
+        (entry for entry in timeline if entry.event == "deleted"), lambda entry: entry.at_seconds
     )
-    return [sorted(own.pod.partition("/")[2] for own in events) for _, events in deleted]
+    return [sorted(event.pod.partition("/")[2] for event in events) for _, events in deleted]

@@ -172,15 +172,15 @@ class World:
         `create` makes a copy.
         """
         (options, words), *patches, (last, verb) = (
-            _options(shlex.split(own)) for own in pipeline.split(" | ")
+            _options(shlex.split(command)) for command in pipeline.split(" | ")
         )
         item = self._named(words[2:], options)
         if verb[1] == "create":
             self.objects.append(item := copy.deepcopy(item))
         elif "--force" not in last:
             raise CannotFollowError("the field is immutable")
-        for own, _ in patches:
-            _patch(item, own)
+        for patched, _ in patches:
+            _patch(item, patched)
         if item["kind"] == "Job":
             self.changed.add(("Job", key_of(item)))
             self.target_deleted = True
@@ -211,22 +211,24 @@ class World:
         """A StatefulSet makes a deleted claim anew from its template."""
         templates = (self.workload(self.target) or {}).get("spec", {}).get("volumeClaimTemplates")
         name = claim["metadata"]["name"]
-        own = next((t for t in templates or () if name.startswith(t["metadata"]["name"])), None)
-        if own is None:
+        template = next(
+            (t for t in templates or () if name.startswith(t["metadata"]["name"])), None
+        )
+        if template is None:
             raise CannotFollowError(f"nothing recreates claim {name}")
         claim["metadata"].pop("annotations", None)
-        claim |= {"spec": copy.deepcopy(own["spec"]), "status": {"phase": "Pending"}}
+        claim |= {"spec": copy.deepcopy(template["spec"]), "status": {"phase": "Pending"}}
 
     def _set_resources(self, options: Mapping[str, str], words: list[str]) -> None:
         item = self._named(words[1:], options)
         containers = item["spec"]["template"]["spec"]["containers"]
-        own = next((each for each in containers if each["name"] == options["-c"]), None)
-        if own is None:
+        stated = next((each for each in containers if each["name"] == options["-c"]), None)
+        if stated is None:
             raise CannotFollowError(f"no container {options['-c']} in the template")
         for field in ("requests", "limits"):
             for pair in filter(None, options.get(f"--{field}", "").split(",")):
                 name, _, amount = pair.partition("=")
-                own.setdefault("resources", {}).setdefault(field, {})[name] = amount
+                stated.setdefault("resources", {}).setdefault(field, {})[name] = amount
         self.changed.add((item["kind"], key_of(item)))
 
     def _delete(self, options: Mapping[str, str], words: list[str]) -> None:
@@ -330,9 +332,9 @@ class World:
         self.objects.append(node)
         drivers = self.get("CSINode", f"default/{found[1]}")
         if drivers is not None:
-            own = copy.deepcopy(drivers)
-            own["metadata"] |= {"name": name, "uid": f"{name}-csi"}
-            self.objects.append(own)
+            copied = copy.deepcopy(drivers)
+            copied["metadata"] |= {"name": name, "uid": f"{name}-csi"}
+            self.objects.append(copied)
         for item in [each for each in self.objects if each["kind"] == "DaemonSet"]:
             if _runs_on(item, node):
                 self.objects.append(_daemon_pod(item, name))
@@ -366,8 +368,8 @@ class World:
         if strategy.get("type") != "Recreate" and surge != 0:
             return
         for pod in self.objects:
-            own = pod["kind"] == "Pod" and self.workload(pod) is item
-            if own and self._owner(pod) is not self._owner(self.target):
+            is_its_pod = pod["kind"] == "Pod" and self.workload(pod) is item
+            if is_its_pod and self._owner(pod) is not self._owner(self.target):
                 self.objects.remove(pod)
                 return
 
@@ -410,8 +412,8 @@ class World:
                 spec[field] += [copy.deepcopy(each) for each in value if each["name"] not in known]
                 _keep_resources(spec[field], value, known, webhook=webhook)
             elif field == "tolerations":
-                own = before["spec"].get(field, [])
-                spec[field] = spec.get(field, []) + [each for each in value if each not in own]
+                earlier = before["spec"].get(field, [])
+                spec[field] = spec.get(field, []) + [each for each in value if each not in earlier]
             elif field not in spec and field not in before["spec"]:
                 spec[field] = copy.deepcopy(value)
         if priority_class := self.get("PriorityClass", spec.get("priorityClassName", "")):
@@ -454,9 +456,9 @@ def _keep_resources(
         if known is not None and known.get("resources") != each.get("resources"):
             for container in new:
                 if container["name"] == each["name"]:
-                    own = {} if webhook else container.get("resources", {})
+                    stated = {} if webhook else container.get("resources", {})
                     container["resources"] = {
-                        field: {**amounts, **own.get(field, {})}
+                        field: {**amounts, **stated.get(field, {})}
                         for field, amounts in each["resources"].items()
                     }
 

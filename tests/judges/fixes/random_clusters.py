@@ -59,14 +59,18 @@ def _owned(pod: Object, kind: str) -> Iterator[Object]:
     kinds = {"Deployment": ["Deployment", "ReplicaSet"], "Parallel": ["StatefulSet"]}
     above = None
     for each in kinds.get(kind, [kind]):
-        own: Object = {"name": f"{name}-owner", "namespace": metadata["namespace"], "uid": name}
+        owner_metadata: Object = {
+            "name": f"{name}-owner",
+            "namespace": metadata["namespace"],
+            "uid": name,
+        }
         if above is not None:
-            own["ownerReferences"] = [above]
+            owner_metadata["ownerReferences"] = [above]
         spec = {"replicas": 1, "template": template, "selector": {}}
         if each == "StatefulSet":
             spec["podManagementPolicy"] = management
-        yield {"apiVersion": "apps/v1", "kind": each, "metadata": own, "spec": spec}
-        above = {"kind": each, "name": own["name"], "uid": name, "controller": True}
+        yield {"apiVersion": "apps/v1", "kind": each, "metadata": owner_metadata, "spec": spec}
+        above = {"kind": each, "name": owner_metadata["name"], "uid": name, "controller": True}
     metadata["ownerReferences"] = [above]
 
 

@@ -69,9 +69,11 @@ def _cluster(draw: Random) -> list[Json]:
 
 def _manifests(draw: Random, cluster: list[Json]) -> list[Json]:
     """Manifests of a repository, or workloads of the cluster that change."""
-    own = [item for item in cluster if isinstance(item, dict) and item.get("kind") in WORKLOADS]
-    if own and draw.random() < 0.5:
-        return list(json.loads(json.dumps(own)))
+    workloads = [
+        item for item in cluster if isinstance(item, dict) and item.get("kind") in WORKLOADS
+    ]
+    if workloads and draw.random() < 0.5:
+        return list(json.loads(json.dumps(workloads)))
     return list(json.loads(_documents(draw.choice(sorted(MANIFESTS.glob("*.yaml"))))))
 
 

@@ -226,14 +226,16 @@ class Cluster:
     def _delete_old_pod(self, item: Raw, pods: list[Raw]) -> None:
         if item["spec"].get("updateStrategy", {}).get("type") != "OnDelete":
             return
-        own = [pod for pod in pods if _belongs(pod, item)]
-        running = sum(pod["status"].get("phase") == "Running" for pod in own)
-        if _is_observed(item) and running == len(own) == _counts(item)[0]:
+        its_pods = [pod for pod in pods if _belongs(pod, item)]
+        running = sum(pod["status"].get("phase") == "Running" for pod in its_pods)
+        if _is_observed(item) and running == len(its_pods) == _counts(item)[0]:
             revisions = [each for each in self.items("ControllerRevision") if _belongs(each, item)]
             newest = max(revisions, key=lambda each: each["revision"])["metadata"]["name"]
             label = "controller-revision-hash"
             old = [
-                p["metadata"] for p in own if not newest.endswith(p["metadata"]["labels"][label])
+                p["metadata"]
+                for p in its_pods
+                if not newest.endswith(p["metadata"]["labels"][label])
             ]
             for metadata in old[-1:]:
                 self.api.call("DELETE", f"{PATHS['Pod']}/{metadata['name']}")

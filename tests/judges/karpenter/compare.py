@@ -34,7 +34,9 @@ def differences(want: Object, got: Object) -> Iterator[Difference]:
     [end] = map(_comparable, got["outcomes"])
     ends = [_comparable(outcome) for outcome in want["outcomes"]]
     if end not in ends:
-        nearest = min(ends, key=lambda own: sum(own[field] != end[field] for field in end))
+        nearest = min(
+            ends, key=lambda candidate: sum(candidate[field] != end[field] for field in end)
+        )
         for field, found in end.items():
             if nearest[field] != found:
                 yield field, nearest[field], found

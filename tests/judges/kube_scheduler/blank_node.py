@@ -33,7 +33,7 @@ _LOST: Final = (
 def with_blank(case: Object) -> Object | None:
     """The case with the node in a group, and its copy; None if no node is ready."""
     objects: list[Object] = case["objects"]
-    like = next((own for own in objects if own["kind"] == "Node" and _ready(own)), None)
+    like = next((item for item in objects if item["kind"] == "Node" and _ready(item)), None)
     if like is None:
         return None
     name = like["metadata"]["name"]
@@ -43,14 +43,16 @@ def with_blank(case: Object) -> Object | None:
     if "kubernetes.io/hostname" in labels:
         labels["kubernetes.io/hostname"] = BLANK + name
     spec = blank.setdefault("spec", {})
-    spec["taints"] = [own for own in spec.get("taints") or [] if not own["key"].startswith(_LOST)]
+    spec["taints"] = [
+        taint for taint in spec.get("taints") or [] if not taint["key"].startswith(_LOST)
+    ]
     more = [blank]
-    for own in objects:
-        metadata = own["metadata"]
-        if own["kind"] == "CSINode" and metadata["name"] == name:
-            more.append(_renamed(own, BLANK + name))
-        if own["kind"] == "Pod" and own["spec"].get("nodeName") == name and _stays(own):
-            pod = _renamed(own, f"{BLANK}{metadata['name']}")
+    for member in objects:
+        metadata = member["metadata"]
+        if member["kind"] == "CSINode" and metadata["name"] == name:
+            more.append(_renamed(member, BLANK + name))
+        if member["kind"] == "Pod" and member["spec"].get("nodeName") == name and _stays(member):
+            pod = _renamed(member, f"{BLANK}{metadata['name']}")
             pod["spec"]["nodeName"] = BLANK + name
             more.append(pod)
     return {**case, "objects": [*objects, *more]}
@@ -58,14 +60,18 @@ def with_blank(case: Object) -> Object | None:
 
 def _ready(node: Object) -> bool:
     conditions = node.get("status", {}).get("conditions") or []
-    ready = all(own["status"] == "True" for own in conditions if own["type"] == "Ready")
+    ready = all(
+        condition["status"] == "True" for condition in conditions if condition["type"] == "Ready"
+    )
     return ready and not node.get("spec", {}).get("unschedulable")
 
 
 def _stays(pod: Object) -> bool:
     """Whether every node of the group has such a pod."""
     owners = pod["metadata"].get("ownerReferences") or []
-    return any(own.get("controller") and own["kind"] in ("DaemonSet", "Node") for own in owners)
+    return any(
+        owner.get("controller") and owner["kind"] in ("DaemonSet", "Node") for owner in owners
+    )
 
 
 def _renamed(item: Object, name: str) -> Object:

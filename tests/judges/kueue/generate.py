@@ -239,7 +239,7 @@ class Node:
 
     def __init__(self, name, parent=None):
         self.name, self.parent, self.children, self.groups, self.spec = name, parent, [], [], {}
-        self.nominal, self.borrow, self.lend, self.own = (
+        self.nominal, self.borrow, self.lend, self.usage = (
             collections.Counter(),
             {},
             {},
@@ -255,7 +255,7 @@ class Node:
         return max(0, self.total(key) - self.lend[key]) if key in self.lend else 0
 
     def used(self, key):
-        return self.own[key] + sum(max(0, c.used(key) - c.kept(key)) for c in self.children)
+        return self.usage[key] + sum(max(0, c.used(key) - c.kept(key)) for c in self.children)
 
     def within(self, key, share):
         if not self.parent:
@@ -722,9 +722,9 @@ class Gen:
                     "resourceUsage": texts(amounts),
                 }
             )
-        queue.own.update(usage)
+        queue.usage.update(usage)
         if not all(queue.within(key, share) for key in usage):
-            queue.own.subtract(usage)
+            queue.usage.subtract(usage)
             self.count -= 1
             return
         since = self.pick([60, 120, 300, self.r.randint(10, 590), self.r.randint(10, 590)])
@@ -754,7 +754,7 @@ class Gen:
             conditions.append(
                 condition("Finished", "True", "Succeeded", "Job finished successfully", 5)
             )
-            queue.own.subtract(usage)
+            queue.usage.subtract(usage)
         elif roll < 0.07 and self.preempting:
             message = (
                 "Preempted to accommodate a workload (UID: gone, JobUID: "

@@ -68,7 +68,9 @@ class Draw(random.Random):
     """
 
     def some(self, share: float, **options: tuple[Any, ...]) -> Raw:
-        return {key: self.choice(own) for key, own in options.items() if self.random() < share}
+        return {
+            key: self.choice(values) for key, values in options.items() if self.random() < share
+        }
 
     def shared_context(self, rate: float) -> Raw:
         return self.some(
@@ -87,7 +89,7 @@ class Draw(random.Random):
             for host in ("", "db.example.com")
         )
         lists = tuple(self.sample(CAPABILITIES, self.randint(0, 2)) for _ in range(2))
-        own = self.some(
+        container_context = self.some(
             rate,
             privileged=(True, False),
             allowPrivilegeEscalation=(True, False, None),
@@ -99,13 +101,15 @@ class Draw(random.Random):
                 {"drop": ["ALL"], "add": lists[0]},
             ),
         )
-        context = context | self.shared_context(rate) | own
+        context = context | self.shared_context(rate) | container_context
         port = self.randint(1000, 60000)
         fields = self.some(
             rate, ports=([{"containerPort": port}], [{"containerPort": port, "hostPort": port}])
         )
         if name != "init":
-            hooks = tuple({when: own} for when in ("postStart", "preStop") for own in handlers)
+            hooks = tuple(
+                {when: handler} for when in ("postStart", "preStop") for handler in handlers
+            )
             probes = dict.fromkeys(("livenessProbe", "readinessProbe", "startupProbe"), handlers)
             fields |= self.some(rate / 2, lifecycle=hooks, **probes)
         return {
@@ -119,15 +123,17 @@ class Draw(random.Random):
         rate, kept = self.choice((0, 0.03, 0.06, 0.12, 0.3)), self.choice((0, 0.7, 1, 1))
         windows = self.random() < 0.08
         inherited = {"runAsNonRoot": (True,), "seccompProfile": PROFILES[:1]}
-        own = {"allowPrivilegeEscalation": (False,), "capabilities": ({"drop": ["ALL"]},)}
+        of_container = {"allowPrivilegeEscalation": (False,), "capabilities": ({"drop": ["ALL"]},)}
         if windows:
-            inherited, own, rate = {"runAsNonRoot": (True,)}, {}, rate / 4
+            inherited, of_container, rate = {"runAsNonRoot": (True,)}, {}, rate / 4
         if self.random() < 0.3:
-            inherited, own = {}, own | inherited
+            inherited, of_container = {}, of_container | inherited
         names = ["web", *self.sample(("side", "init"), self.randint(0, 2))]
-        containers = {name: self.container(name, rate, self.some(kept, **own)) for name in names}
+        containers = {
+            name: self.container(name, rate, self.some(kept, **of_container)) for name in names
+        }
         sysctls = [{"name": name, "value": "1"} for name in self.sample(SYSCTLS.split(), 1)]
-        volumes = [{"name": f"v{n}", **own} for n, own in enumerate(self.sample(VOLUMES, 2))]
+        volumes = [{"name": f"v{n}", **source} for n, source in enumerate(self.sample(VOLUMES, 2))]
         context = self.some(kept, **inherited) | self.shared_context(rate)
         flags = dict.fromkeys(("hostNetwork", "hostPID", "hostIPC"), (True, False))
         spec = {

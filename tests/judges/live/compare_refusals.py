@@ -194,7 +194,7 @@ def populate(plane: ControlPlane) -> None:
         assert time.monotonic() < until, f"no refusal is reported in {sorted(silent)}"
         machines.act()
         events = machines.items(f"{path('', 'events')}?fieldSelector=reason=FailedCreate")
-        silent -= {own["metadata"]["namespace"] for own in events}
+        silent -= {event["metadata"]["namespace"] for event in events}
         time.sleep(1)
     time.sleep(3)  # for the conditions of Deployments
     plane.stop_controllers()
@@ -223,10 +223,10 @@ def is_refused(api: Api, case: Case) -> bool:
 def verdicts(case: Case, items: list[Raw], folder: Path) -> Iterator[tuple[str, str]]:
     """Yield each question with its verdict: "refused", "not-checked", "accepted" or "unnamed"."""
     name, dump, saved = case.namespace, folder / "dump.json", folder / "saved.json"
-    own = (
+    in_namespace = (
         o for o in items if o["metadata"].get("namespace", name) == name or o["kind"] in _POLICIES
     )
-    dump.write_text(json.dumps(list(own)))
+    dump.write_text(json.dumps(list(in_namespace)))
     ask("snapshot", str(saved), "-f", str(dump), "--complete")
     changed = case.manifest(is_edited=case.phase == "edited")
     changed["spec"]["template"]["spec"]["containers"][0]["image"] = "b"

@@ -56,7 +56,7 @@ def distance(recorded: Mapping[str, Any], got: Mapping[str, Any]) -> int:
     want, have = (
         Counter(named.items()) + generated
         for named, generated in (
-            _states(own, makers) for own in (recorded["placed_after"], got["pods"])
+            _states(pods, makers) for pods in (recorded["placed_after"], got["pods"])
         )
     )
     return ((want - have) + (have - want)).total()

@@ -40,7 +40,9 @@ def named(kind: str, name: str, **fields: Any) -> Raw:
     return {"kind": kind, "metadata": {"name": name}, **fields}
 
 
-def node(name: str, taint: str = "", labels: Raw | None = None, gpus: int = 0, **own: Any) -> Raw:
+def node(
+    name: str, taint: str = "", labels: Raw | None = None, gpus: int = 0, **fields: Any
+) -> Raw:
     """A node with 4 cpu. `taint` is "key" or "key=value"."""
     room = {"cpu": "4", "memory": "8Gi", "pods": "110", **({GPU: str(gpus)} if gpus else {})}
     key, _, value = taint.partition("=")
@@ -50,7 +52,7 @@ def node(name: str, taint: str = "", labels: Raw | None = None, gpus: int = 0, *
     return {
         "kind": "Node",
         "metadata": {"name": name, "labels": usual | (labels or {})},
-        "spec": {"taints": taints, **own},
+        "spec": {"taints": taints, **fields},
         "status": {"capacity": room, "allocatable": room, "conditions": ready},
     }
 
@@ -161,7 +163,8 @@ MISTAKES: Final = {
         "provide-claim", [*LOCAL, claim("data", "lcoal"), web(**with_claim("data"))]
     ),
     "class in a claim template": Mistake(
-        "provide-claim", [*LOCAL, stateful_set("web", 1, "1", own=claim_templates("lcoal"))]
+        "provide-claim",
+        [*LOCAL, stateful_set("web", 1, "1", workload_spec=claim_templates("lcoal"))],
     ),
     "volume label": Mistake(
         "label-volume",

@@ -64,10 +64,10 @@ def _nodes(
 
 
 def _strategy(draw: Random) -> Raw:
-    own = dict(draw.choice((*(rolling(*pair) for pair in _ROLLING), _RECREATE)))
+    workload_spec = dict(draw.choice((*(rolling(*pair) for pair in _ROLLING), _RECREATE)))
     if draw.random() < 0.3:
-        own["minReadySeconds"] = draw.choice((1, 2))
-    return own | (_DEADLINE if draw.random() < 0.5 else {})
+        workload_spec["minReadySeconds"] = draw.choice((1, 2))
+    return workload_spec | (_DEADLINE if draw.random() < 0.5 else {})
 
 
 def _shared_disk(draw: Random) -> Scenario:
@@ -81,7 +81,9 @@ def _shared_disk(draw: Random) -> Scenario:
     more = with_claim("data")
     if replicas > 1 or draw.random() < 0.2:
         more |= draw.choice((beside("app", "web"), {"nodeSelector": {HOST: "n1"}}, {}))
-    web = deployment("web", replicas, draw.choice(("1", "3")), own=_strategy(draw), **more)
+    web = deployment(
+        "web", replicas, draw.choice(("1", "3")), workload_spec=_strategy(draw), **more
+    )
     late = [pod("late", "2")] if draw.random() < 0.3 else []
     patches = [_NEW] if draw.random() < 0.7 else [_NEW, containers("app:1")]
     return Scenario(
@@ -93,18 +95,22 @@ def _disks_of_a_set(draw: Random) -> Scenario:
     """Each pod has its own disk, which may bind it to a zone."""
     nodes = _nodes(draw, 3, (4,))
     replicas = draw.choice((2, 3))
-    own: Raw = claim_templates("zonal")
+    workload_spec: Raw = claim_templates("zonal")
     if draw.random() < 0.4:
-        own |= PARALLEL
+        workload_spec |= PARALLEL
     if draw.random() < 0.3:
-        own |= set_rolling(partition=1)
+        workload_spec |= set_rolling(partition=1)
     if draw.random() < 0.3:
-        own["minReadySeconds"] = 2
+        workload_spec["minReadySeconds"] = 2
     more = draw.choice((apart("web"), spread("web", ZONE), {}))
-    disks = [disk(f"d{zone}", ["ReadWriteOnce"], zone=zone, own="zonal") for zone in "abc"]
+    disks = [
+        disk(f"d{zone}", ["ReadWriteOnce"], zone=zone, storage_class="zonal") for zone in "abc"
+    ]
     late = [pod(f"late-{n}", draw.choice(("1", "2", "3"))) for n in range(draw.choice((0, 1, 2)))]
     patch = draw.choice((_NEW, containers("app:2", "2"), resized(replicas - 1, _NEW)))
-    web = stateful_set("web", replicas, "3", draw.choice((None, "high")), own=own, **more)
+    web = stateful_set(
+        "web", replicas, "3", draw.choice((None, "high")), workload_spec=workload_spec, **more
+    )
     return Scenario(nodes, [*disks, web], late, [patch])
 
 
@@ -116,10 +122,10 @@ def _host_ports(draw: Random) -> Scenario:
             (daemon_rolling(1, 0), daemon_rolling(0, 1), daemon_rolling(0, "67%"))
         )
         ready = {"minReadySeconds": 1} if draw.random() < 0.4 else {}
-        web = daemon_set("web", "1", own={**strategy, **ready}, ports=_PORT)
+        web = daemon_set("web", "1", workload_spec={**strategy, **ready}, ports=_PORT)
     else:
         replicas = max(1, len(nodes) - draw.choice((0, 0, 1)))
-        web = deployment("web", replicas, "1", own=_strategy(draw), ports=_PORT)
+        web = deployment("web", replicas, "1", workload_spec=_strategy(draw), ports=_PORT)
     late = [pod("late", "1", ports=_PORT)] if draw.random() < 0.4 else []
     return Scenario(nodes, [web], late, [_NEW])
 
@@ -138,7 +144,7 @@ def _object_quotas(draw: Random) -> Scenario:
             {"requests.cpu": str(pods + 1)},
         )
     )
-    web = deployment("web", replicas, "1", own=_strategy(draw))
+    web = deployment("web", replicas, "1", workload_spec=_strategy(draw))
     api = [deployment("api", 2, "1")] if other else []
     patches = draw.choice(
         ([_NEW], [_NEW], [_NEW, containers("app:3")], [resized(replicas + 1, _NEW)])
@@ -151,12 +157,12 @@ def _priorities(draw: Random) -> Scenario:
     nodes = _nodes(draw, 3, (4,))
     web = draw.choice(
         (
-            deployment("web", 2, "2", "high", own=_strategy(draw)),
-            deployment("web", 3, "2", draw.choice((None, "high")), own=rolling(1, 1)),
-            stateful_set("web", 2, "2", draw.choice((None, "high")), own=PARALLEL),
+            deployment("web", 2, "2", "high", workload_spec=_strategy(draw)),
+            deployment("web", 3, "2", draw.choice((None, "high")), workload_spec=rolling(1, 1)),
+            stateful_set("web", 2, "2", draw.choice((None, "high")), workload_spec=PARALLEL),
         )
     )
-    other = deployment("batch", draw.choice((3, 4)), "2", "low", own=_strategy(draw))
+    other = deployment("batch", draw.choice((3, 4)), "2", "low", workload_spec=_strategy(draw))
     also = {"batch": containers("app:2")} if draw.random() < 0.4 else {}
     late = [pod("late", "2", draw.choice((None, "high", "low")))] if draw.random() < 0.5 else []
     return Scenario(nodes, [web, other], late, [_NEW], also=also, rolled="web")
@@ -171,7 +177,7 @@ def _spreading(draw: Random) -> Scenario:
     if draw.random() < 0.5:
         rules = apart("web", draw.choice((HOST, HOST, ZONE)))
     replicas = draw.choice((2, 3, 3))
-    web = deployment("web", replicas, "1", own=_strategy(draw), **rules)
+    web = deployment("web", replicas, "1", workload_spec=_strategy(draw), **rules)
     patch = draw.choice((_NEW, _NEW, resized(replicas + 1, _NEW)))
     return Scenario(nodes, [web], [], [patch])
 
@@ -184,9 +190,9 @@ def _never_removed(draw: Random) -> Scenario:
         item["metadata"]["finalizers"] = ["example.com/keep"]
     web = draw.choice(
         (
-            deployment("web", 2, "1", own=_strategy(draw)),
+            deployment("web", 2, "1", workload_spec=_strategy(draw)),
             stateful_set("web", 2, "1"),
-            daemon_set("web", "1", own=daemon_rolling(1, 0)),
+            daemon_set("web", "1", workload_spec=daemon_rolling(1, 0)),
         )
     )
     late = [pod("late", "1")] if draw.random() < 0.5 else []
@@ -197,10 +203,10 @@ def _never_removed(draw: Random) -> Scenario:
 def _neighbours(draw: Random) -> Scenario:
     """A workload that must run next to another one, which may change too."""
     nodes = _nodes(draw, 3, (4,))
-    cache = stateful_set("cache", draw.choice((1, 2)), "1", own={"minReadySeconds": 1})
+    cache = stateful_set("cache", draw.choice((1, 2)), "1", workload_spec={"minReadySeconds": 1})
     web = draw.choice(
         (
-            deployment("web", 2, "1", own=_strategy(draw), **beside("app", "cache")),
+            deployment("web", 2, "1", workload_spec=_strategy(draw), **beside("app", "cache")),
             stateful_set("web", 2, "2", **beside("app", "cache")),
         )
     )
@@ -214,10 +220,12 @@ def _two_users_of_a_disk(draw: Random) -> Scenario:
     nodes = _nodes(draw, draw.choice((2, 3)), (4,))
     modes = ["ReadWriteOnce"]
     disks = [disk("data", modes), disk_claim("data", modes)]
-    own = _strategy(draw)
+    workload_spec = _strategy(draw)
     if draw.random() < 0.5:
-        other = deployment("reader", 1, "1", own=rolling(1, 0), **with_claim("data"))
-        web = deployment("web", 1, draw.choice(("1", "2")), own=own, **with_claim("data"))
+        other = deployment("reader", 1, "1", workload_spec=rolling(1, 0), **with_claim("data"))
+        web = deployment(
+            "web", 1, draw.choice(("1", "2")), workload_spec=workload_spec, **with_claim("data")
+        )
         also = {"reader": _NEW} if draw.random() < 0.5 else {}
         return Scenario(nodes, [*disks, other, web], [], [_NEW], also=also, rolled="web")
     disks += [disk("logs", modes), disk_claim("logs", modes)]
@@ -225,7 +233,9 @@ def _two_users_of_a_disk(draw: Random) -> Scenario:
         {"name": "logs", "persistentVolumeClaim": {"claimName": "logs"}}
     ]
     reader = deployment("reader", 1, "2", **with_claim("logs"))
-    web = deployment("web", 1, draw.choice(("2", "3")), own=own, volumes=volumes)
+    web = deployment(
+        "web", 1, draw.choice(("2", "3")), workload_spec=workload_spec, volumes=volumes
+    )
     return Scenario(nodes, [*disks, web, reader], [], [_NEW], rolled="web")
 
 
@@ -235,9 +245,9 @@ def _broken_images(draw: Random) -> Scenario:
     replicas = draw.choice((2, 3))
     web = draw.choice(
         (
-            deployment("web", replicas, "1", own=_strategy(draw)),
-            stateful_set("web", replicas, "2", own=draw.choice(({}, PARALLEL))),
-            daemon_set("web", "1", own=daemon_rolling(*draw.choice(((1, 0), (0, 2))))),
+            deployment("web", replicas, "1", workload_spec=_strategy(draw)),
+            stateful_set("web", replicas, "2", workload_spec=draw.choice(({}, PARALLEL))),
+            daemon_set("web", "1", workload_spec=daemon_rolling(*draw.choice(((1, 0), (0, 2))))),
         )
     )
     patches = draw.choice(([BAD], [BAD, GOOD], [BAD, UNDO]))
@@ -252,7 +262,7 @@ def _changed_settings(draw: Random) -> Scenario:
     change["spec"] |= _strategy(draw)
     if draw.random() < 0.5:
         change = resized(replicas + draw.choice((-1, 1, 2)), change)
-    web = deployment("web", replicas, "2", own=_strategy(draw))
+    web = deployment("web", replicas, "2", workload_spec=_strategy(draw))
     late = [pod("late", "2")] if draw.random() < 0.4 else []
     patches = [change] if draw.random() < 0.6 else [change, containers("app:3", "1")]
     return Scenario(nodes, [web], late, patches)

@@ -134,20 +134,28 @@ class Drawing:
         self.free -= size * replicas
         priority = draw.choice((*_PRIORITIES, "high", "high") if name == "web" else _PRIORITIES)
         more = self.rules(name)
-        own: Raw = {"minReadySeconds": draw.choice((2, 3, 60))} if self.often(0.15) else {}
+        workload_spec: Raw = (
+            {"minReadySeconds": draw.choice((2, 3, 60))} if self.often(0.15) else {}
+        )
         cpu = f"{size}m"
         if kind == "daemon":
             named = {"priorityClassName": priority} if priority else {}
-            return daemon_set(name, cpu, own={**own, **self.daemon_strategy()}, **named, **more)
+            return daemon_set(
+                name,
+                cpu,
+                workload_spec={**workload_spec, **self.daemon_strategy()},
+                **named,
+                **more,
+            )
         if kind == "deployment":
-            own |= self.deployment_strategy()
-            if own.get("minReadySeconds", 0) < _DEADLINE_SECONDS:
-                own["progressDeadlineSeconds"] = _DEADLINE_SECONDS
-            return deployment(name, replicas, cpu, priority, own=own, **more)
-        own |= self.set_strategy(name, replicas)
+            workload_spec |= self.deployment_strategy()
+            if workload_spec.get("minReadySeconds", 0) < _DEADLINE_SECONDS:
+                workload_spec["progressDeadlineSeconds"] = _DEADLINE_SECONDS
+            return deployment(name, replicas, cpu, priority, workload_spec=workload_spec, **more)
+        workload_spec |= self.set_strategy(name, replicas)
         if kind == "parallel":
-            own |= PARALLEL
-        return stateful_set(name, replicas, cpu, priority, own=own, **more)
+            workload_spec |= PARALLEL
+        return stateful_set(name, replicas, cpu, priority, workload_spec=workload_spec, **more)
 
     def rules(self, name: str) -> Raw:
         if self.often(0.06):
@@ -178,23 +186,28 @@ class Drawing:
         return rolling(*self.draw.choice(pairs))
 
     def set_strategy(self, name: str, replicas: int) -> Raw:
-        own: Raw = {}
+        workload_spec: Raw = {}
         if self.often(0.05):
-            own["updateStrategy"] = {"type": "OnDelete"}
+            workload_spec["updateStrategy"] = {"type": "OnDelete"}
         elif self.often(0.15):
-            own |= set_rolling(partition=self.draw.randint(1, replicas))
-        if replicas >= _LIMITED and own.get("updateStrategy", {}).get("type") != "OnDelete":
+            workload_spec |= set_rolling(partition=self.draw.randint(1, replicas))
+        if (
+            replicas >= _LIMITED
+            and workload_spec.get("updateStrategy", {}).get("type") != "OnDelete"
+        ):
             # Dropped by API servers on which the gate MaxUnavailableStatefulSet is off.
-            own |= set_rolling(**own.get("updateStrategy", {}).get("rollingUpdate", {}), **_TWO)
+            workload_spec |= set_rolling(
+                **workload_spec.get("updateStrategy", {}).get("rollingUpdate", {}), **_TWO
+            )
         if self.often(0.1):
-            own["ordinals"] = {"start": self.draw.randint(1, 3)}
+            workload_spec["ordinals"] = {"start": self.draw.randint(1, 3)}
         if name == "web" and self.often(0.15):
             self.volumes = True
-            own |= CLAIMS
+            workload_spec |= CLAIMS
             kept = ("Retain", "Delete", "Delete")
             policy = {"whenScaled": self.draw.choice(kept), "whenDeleted": "Retain"}
-            own["persistentVolumeClaimRetentionPolicy"] = policy
-        return own
+            workload_spec["persistentVolumeClaimRetentionPolicy"] = policy
+        return workload_spec
 
     # What is beside them
 
@@ -301,9 +314,11 @@ class RecreateDrawing(Drawing):
         self.switches = self.often(0.25)
 
     def set_strategy(self, name: str, replicas: int) -> Raw:
-        own = super().set_strategy(name, replicas)
+        workload_spec = super().set_strategy(name, replicas)
         recreates = not self.switches if name == "web" else self.often(0.5)
-        return own | {"updateStrategy": {"type": "Recreate"}} if recreates else own
+        return (
+            workload_spec | {"updateStrategy": {"type": "Recreate"}} if recreates else workload_spec
+        )
 
     def patches(self, *, never_ready: bool) -> list[Raw]:
         first, *later = super().patches(never_ready=never_ready)

@@ -302,9 +302,9 @@ class Recorder:
             if item["kind"] in ("StatefulSet", "Deployment", "DaemonSet")
             and scenario.rolled in ("", item["metadata"]["name"])
         )
-        own = workload["metadata"]["name"]
+        its_name = workload["metadata"]["name"]
         kinds = {item["metadata"]["name"]: item["kind"] for item in scenario.first}
-        path = f"{PATHS[workload['kind']]}/{own}"
+        path = f"{PATHS[workload['kind']]}/{its_name}"
         stop = self.intrude(scenario)
         end: list[tuple[Any, ...]] = []
         for index, patch in enumerate(scenario.patches):
@@ -316,10 +316,10 @@ class Recorder:
         stop()
         item = self.api.call("GET", path)
         image = item["spec"]["template"]["spec"]["containers"][0]["image"]
-        mine = [state for state in end if state[0].startswith(f"{own}-")]
+        mine = [state for state in end if state[0].startswith(f"{its_name}-")]
         record = {
             "id": name,
-            "workload": f"{workload['kind']}/default/{own}",
+            "workload": f"{workload['kind']}/default/{its_name}",
             "patch": list(scenario.patches) if len(scenario.patches) > 1 else scenario.patches[0],
             "taken_at": taken_at,
             "before": before,

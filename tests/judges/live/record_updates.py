@@ -124,7 +124,11 @@ def record(binaries, folder, mode, count, seed):
         pairs = [tuple(pair(number, chance)) for number in range(count)]
         created = apply([old for old, _ in pairs])
         base = [old for old, _ in pairs if old["metadata"]["name"] in created]
-        for claim in (own for own in base if own["kind"] != "Service" and chance.random() < 0.85):
+        for claim in (
+            manifest
+            for manifest in base
+            if manifest["kind"] != "Service" and chance.random() < 0.85
+        ):
             path = f"/api/v1/namespaces/prod/persistentvolumeclaims/{claim['metadata']['name']}"
             plane.api.call("PATCH", path, {"spec": {"volumeName": "disk"}}, MERGE)
             size = chance.choice(
@@ -132,7 +136,7 @@ def record(binaries, folder, mode, count, seed):
             )
             bound = {"status": {"phase": "Bound", "capacity": size}}
             assert plane.api.call("PATCH", f"{path}/status", bound, MERGE)[0] == 200
-        new = [own for _, own in pairs]
+        new = [manifest for _, manifest in pairs]
         accepted = apply(new, "--dry-run=server")
         dump = kubectl("get", "svc,pvc,sc,limits", "-A", "-o", "json", "--show-managed-fields")
     stored = json.loads(dump)["items"]
@@ -141,15 +145,19 @@ def record(binaries, folder, mode, count, seed):
 
 class WithDefaultClass(ControlPlane):
     def _run(self, name, *arguments):
-        super()._run(name, *(own for own in arguments if "DefaultStorageClass" not in own))
+        super()._run(
+            name, *(argument for argument in arguments if "DefaultStorageClass" not in argument)
+        )
 
 
 def verdicts(recorded, view, folder):
     """For each object: right, not checked, false pass or false error."""
     stored = recorded["stored"]
     if view == "base":
-        names = {own["metadata"]["name"] for own in recorded["base"]}
-        stored = [own for own in stored if own["metadata"]["name"] not in names]
+        names = {of_base["metadata"]["name"] for of_base in recorded["base"]}
+        stored = [
+            stored_item for stored_item in stored if stored_item["metadata"]["name"] not in names
+        ]
     cluster, new, base = (folder / name for name in ("cluster", "new.json", "base.json"))
     cluster.write_text(f"{node('a')}---\n{as_list(stored)}")
     new.write_text(as_list(recorded["new"]))
@@ -160,10 +168,12 @@ def verdicts(recorded, view, folder):
             assert run(["snapshot", str(cluster), *source]) == 0
     if view == "older snapshot":
         saved = json.loads(cluster.read_text())
-        for own in saved["items"]:
-            own.pop("allowVolumeExpansion", None)
-            own["metadata"].pop("annotations", None) if own["kind"] != "StorageClass" else None
-            own.pop("spec") if own["kind"] == "Service" else None
+        for saved_item in saved["items"]:
+            saved_item.pop("allowVolumeExpansion", None)
+            saved_item["metadata"].pop("annotations", None) if saved_item[
+                "kind"
+            ] != "StorageClass" else None
+            saved_item.pop("spec") if saved_item["kind"] == "Service" else None
         cluster.write_text(json.dumps(saved))
     options = [
         "--allow-empty",
@@ -178,7 +188,7 @@ def verdicts(recorded, view, folder):
     for finding in json.loads(out.getvalue())["findings"]:
         rules.setdefault(finding["object"]["name"], set()).add(finding["rule"])
     told = {}
-    for name in (own["metadata"]["name"] for own in recorded["new"]):
+    for name in (of_new["metadata"]["name"] for of_new in recorded["new"]):
         found, accepted = rules.get(name, ()), name in recorded["accepted"]
         if "immutable-field" in found:
             told[name] = "false error" if accepted else "right"

@@ -41,10 +41,10 @@ def stateful_set(
     replicas: int,
     cpu: str,
     priority: str | None = None,
-    own: Raw | None = None,
+    workload_spec: Raw | None = None,
     **more: Any,
 ) -> Raw:
-    """`own` goes into the set's spec, everything else into its pods'."""
+    """`workload_spec` goes into the set's spec, everything else into its pods'."""
     return {
         "kind": "StatefulSet",
         "metadata": {"name": name},
@@ -53,7 +53,7 @@ def stateful_set(
             "replicas": replicas,
             "selector": {"matchLabels": {"app": name}},
             "template": _template(name, cpu, priority, more),
-            **(own or {}),
+            **(workload_spec or {}),
         },
     }
 
@@ -63,7 +63,7 @@ def deployment(
     replicas: int,
     cpu: str,
     priority: str | None = None,
-    own: Raw | None = None,
+    workload_spec: Raw | None = None,
     **more: Any,
 ) -> Raw:
     return {
@@ -73,7 +73,7 @@ def deployment(
             "replicas": replicas,
             "selector": {"matchLabels": {"app": name}},
             "template": _template(name, cpu, priority, more),
-            **(own or {}),
+            **(workload_spec or {}),
         },
     }
 
@@ -82,14 +82,14 @@ def replica_set(name: str, replicas: int, cpu: str, priority: str | None = None)
     return {**deployment(name, replicas, cpu, priority), "kind": "ReplicaSet"}
 
 
-def daemon_set(name: str, cpu: str, own: Raw | None = None, **more: Any) -> Raw:
+def daemon_set(name: str, cpu: str, workload_spec: Raw | None = None, **more: Any) -> Raw:
     return {
         "kind": "DaemonSet",
         "metadata": {"name": name},
         "spec": {
             "selector": {"matchLabels": {"app": name}},
             "template": _template(name, cpu, None, more),
-            **(own or {}),
+            **(workload_spec or {}),
         },
     }
 
@@ -200,20 +200,20 @@ def disk(
     driver: str = "disk.csi.example.com",
     *,
     zone: str = "",
-    own: str = "",
+    storage_class: str = "",
 ) -> Raw:
-    """A volume of a CSI driver: for the claim of the same name, or for any claim of class `own`."""
+    """A volume of a CSI driver: for the claim of the same name, or for any claim of a class."""
     spec: Raw = {
         "capacity": {"storage": "1Gi"},
         "accessModes": modes,
-        "storageClassName": own,
+        "storageClassName": storage_class,
         "persistentVolumeReclaimPolicy": "Retain",
         "csi": {"driver": driver, "volumeHandle": f"handle-{name}"},
     }
     if zone:
         match = {"key": ZONE, "operator": "In", "values": [zone]}
         spec["nodeAffinity"] = {"required": {"nodeSelectorTerms": [{"matchExpressions": [match]}]}}
-    if not own:
+    if not storage_class:
         spec["claimRef"] = {"namespace": "default", "name": name}
     return {"kind": "PersistentVolume", "metadata": {"name": f"pv-{name}"}, "spec": spec}
 

@@ -95,13 +95,13 @@ SCENARIOS: dict[str, Scenario] = {
         also={"db": NEW},
     ),
     "sts-min-ready-seconds": Scenario(
-        TWO, [stateful_set("web", 2, "3", own={"minReadySeconds": 3})], [], [NEW]
+        TWO, [stateful_set("web", 2, "3", workload_spec={"minReadySeconds": 3})], [], [NEW]
     ),
     "sts-min-ready-seconds-long": Scenario(
-        TWO, [stateful_set("web", 2, "3", own={"minReadySeconds": 20})], [], [NEW]
+        TWO, [stateful_set("web", 2, "3", workload_spec={"minReadySeconds": 20})], [], [NEW]
     ),
     "sts-ordinals-start": Scenario(
-        TWO, [stateful_set("web", 2, "3", own={"ordinals": {"start": 3}})], [], [NEW]
+        TWO, [stateful_set("web", 2, "3", workload_spec={"ordinals": {"start": 3}})], [], [NEW]
     ),
     "sts-ordinals-start-moved": Scenario(
         THREE,
@@ -111,7 +111,11 @@ SCENARIOS: dict[str, Scenario] = {
     ),
     "sts-ordinals-start-partition": Scenario(
         TWO,
-        [stateful_set("web", 2, "3", own={"ordinals": {"start": 3}, **set_rolling(partition=1)})],
+        [
+            stateful_set(
+                "web", 2, "3", workload_spec={"ordinals": {"start": 3}, **set_rolling(partition=1)}
+            )
+        ],
         [],
         [NEW],
     ),
@@ -181,7 +185,7 @@ SCENARIOS: dict[str, Scenario] = {
     ),
     "sts-parallel-arrivals-one-after-the-other": Scenario(
         TWO,
-        [stateful_set("db", 2, "3", own=PARALLEL)],
+        [stateful_set("db", 2, "3", workload_spec=PARALLEL)],
         [],
         [NEW],
         arrives={"db-1": pod("late", "1500m"), "db-0": pod("later", "1500m")},
@@ -197,7 +201,10 @@ SCENARIOS: dict[str, Scenario] = {
         TWO, [stateful_set("web", 2, "3")], [pod("hungry", "3")], [NEW, resized(1)]
     ),
     "sts-scaled-down-while-stuck-parallel": Scenario(
-        TWO, [stateful_set("web", 2, "3", own=PARALLEL)], [pod("hungry", "3")], [NEW, resized(1)]
+        TWO,
+        [stateful_set("web", 2, "3", workload_spec=PARALLEL)],
+        [pod("hungry", "3")],
+        [NEW, resized(1)],
     ),
     "sts-scaled-down-with-the-change": Scenario(
         THREE, [stateful_set("web", 3, "3")], [pod("hungry", "3")], [resized(2, NEW)]
@@ -210,13 +217,16 @@ SCENARIOS: dict[str, Scenario] = {
     ),
     "sts-quota-parallel-grows": Scenario(
         {"n1": "8", "n2": "8"},
-        [quota(**{"requests.cpu": "6"}), stateful_set("web", 2, "3", own=PARALLEL)],
+        [quota(**{"requests.cpu": "6"}), stateful_set("web", 2, "3", workload_spec=PARALLEL)],
         [],
         [containers("app:2", "4")],
     ),
     "dep-quota-room-for-one": Scenario(
         {"n1": "8", "n2": "8"},
-        [quota(**{"requests.cpu": "9"}), deployment("web", 2, "3", own=rolling("25%", "25%"))],
+        [
+            quota(**{"requests.cpu": "9"}),
+            deployment("web", 2, "3", workload_spec=rolling("25%", "25%")),
+        ],
         [],
         [NEW],
     ),
@@ -226,7 +236,7 @@ SCENARIOS: dict[str, Scenario] = {
             local_volume("n1"),
             local_volume("n2"),
             local_volume("n3"),
-            stateful_set("web", 3, "3", own=CLAIMS, **spread("web", ZONE)),
+            stateful_set("web", 3, "3", workload_spec=CLAIMS, **spread("web", ZONE)),
         ],
         [],
         [NEW],
@@ -237,7 +247,7 @@ SCENARIOS: dict[str, Scenario] = {
             local_volume("n1"),
             local_volume("n2"),
             local_volume("n3"),
-            stateful_set("web", 3, "3", own=CLAIMS, **spread("web", ZONE)),
+            stateful_set("web", 3, "3", workload_spec=CLAIMS, **spread("web", ZONE)),
         ],
         [pod("small", "2")],
         [NEW],
@@ -277,7 +287,7 @@ SCENARIOS: dict[str, Scenario] = {
     ),
     "sts-undo-parallel-after-grow": Scenario(
         TWO,
-        [stateful_set("web", 2, "3", own=PARALLEL)],
+        [stateful_set("web", 2, "3", workload_spec=PARALLEL)],
         [],
         [containers("app:2", "5"), containers("app:1", "3")],
     ),
@@ -285,7 +295,11 @@ SCENARIOS: dict[str, Scenario] = {
         TWO, [stateful_set("web", 2, "3")], [], [BAD, GOOD], never_ready=True
     ),
     "sts-broken-then-good-parallel": Scenario(
-        TWO, [stateful_set("web", 2, "3", own=PARALLEL)], [], [BAD, GOOD], never_ready=True
+        TWO,
+        [stateful_set("web", 2, "3", workload_spec=PARALLEL)],
+        [],
+        [BAD, GOOD],
+        never_ready=True,
     ),
     "sts-four-in-order": Scenario(
         {"n1": "4", "n2": "4", "n3": "4", "n4": "4"},
@@ -295,41 +309,48 @@ SCENARIOS: dict[str, Scenario] = {
     ),
     "dep-recreate-theft": Scenario(
         TWO,
-        [deployment("web", 2, "3", own={"strategy": {"type": "Recreate"}})],
+        [deployment("web", 2, "3", workload_spec={"strategy": {"type": "Recreate"}})],
         [pod("hungry", "3")],
         [NEW],
     ),
     "dep-paused": Scenario(
         TWO,
-        [deployment("web", 2, "3", own=rolling(0, 1))],
+        [deployment("web", 2, "3", workload_spec=rolling(0, 1))],
         [],
         [{"spec": {**NEW["spec"], "paused": True}}],
     ),
     "dep-scaled-up-mid-rollout": Scenario(
-        THREE, [deployment("web", 3, "3", own=rolling(1, 0))], [], [NEW, resized(5)]
+        THREE, [deployment("web", 3, "3", workload_spec=rolling(1, 0))], [], [NEW, resized(5)]
     ),
     "dep-min-ready-seconds": Scenario(
         THREE,
-        [deployment("web", 2, "3", own={"minReadySeconds": 2, **rolling(1, 0)})],
+        [deployment("web", 2, "3", workload_spec={"minReadySeconds": 2, **rolling(1, 0)})],
         [],
         [NEW],
     ),
     "dep-broken-then-good": Scenario(
-        THREE, [deployment("web", 2, "3", own=rolling(1, 0))], [], [BAD, GOOD], never_ready=True
+        THREE,
+        [deployment("web", 2, "3", workload_spec=rolling(1, 0))],
+        [],
+        [BAD, GOOD],
+        never_ready=True,
     ),
     "dep-four-one-and-one": Scenario(
         {"n1": "4", "n2": "4", "n3": "4", "n4": "4"},
-        [deployment("web", 4, "3", own=rolling(1, 1))],
+        [deployment("web", 4, "3", workload_spec=rolling(1, 1))],
         [],
         [NEW],
     ),
     "dep-anti-affinity-three": Scenario(
-        THREE, [deployment("web", 3, "1", own=rolling("25%", "25%"), **apart("web"))], [], [NEW]
+        THREE,
+        [deployment("web", 3, "1", workload_spec=rolling("25%", "25%"), **apart("web"))],
+        [],
+        [NEW],
     ),
     "dep-budget-preempts-the-unguarded": Scenario(
         THREE,
         [
-            deployment("web", 1, "3", "high", own=rolling(1, 0)),
+            deployment("web", 1, "3", "high", workload_spec=rolling(1, 0)),
             budget("guard", "low-a", 1),
             pod("low-a", "3"),
             pod("low-b", "3"),
@@ -338,13 +359,16 @@ SCENARIOS: dict[str, Scenario] = {
         [NEW],
     ),
     "ds-surge-with-room": Scenario(
-        TWO, [daemon_set("agent", "1", own=daemon_rolling(1, 0))], [], [NEW]
+        TWO, [daemon_set("agent", "1", workload_spec=daemon_rolling(1, 0))], [], [NEW]
     ),
     "ds-surge-without-room": Scenario(
-        TWO, [daemon_set("agent", "3", own=daemon_rolling(1, 0))], [], [NEW]
+        TWO, [daemon_set("agent", "3", workload_spec=daemon_rolling(1, 0))], [], [NEW]
     ),
     "ds-two-unavailable": Scenario(
-        THREE, [daemon_set("agent", "3", own=daemon_rolling(0, 2))], [pod("hungry", "3")], [NEW]
+        THREE,
+        [daemon_set("agent", "3", workload_spec=daemon_rolling(0, 2))],
+        [pod("hungry", "3")],
+        [NEW],
     ),
     "ds-broken-then-good": Scenario(
         TWO, [daemon_set("agent", "3")], [], [BAD, GOOD], never_ready=True

@@ -58,7 +58,9 @@ def _timestamp(ago: int = 0) -> str:
 
 def _is_ready(pod: Raw) -> bool:
     conditions = pod["status"].get("conditions", ())
-    ready = any((own["type"], own["status"]) == ("Ready", "True") for own in conditions)
+    ready = any(
+        (condition["type"], condition["status"]) == ("Ready", "True") for condition in conditions
+    )
     return ready and "deletionTimestamp" not in pod["metadata"]
 
 
@@ -111,11 +113,14 @@ class Case:
         assert status < 300, said
 
     def items(self, kind: str) -> list[Raw]:
-        own = "" if "{}" in PATHS[kind] else f"?labelSelector=case={self.name}"
-        found = self.api.call("GET", self.path(kind) + own)[1]
+        query = "" if "{}" in PATHS[kind] else f"?labelSelector=case={self.name}"
+        found = self.api.call("GET", self.path(kind) + query)[1]
         for item in found["items"]:
             item["metadata"].pop("managedFields", None)
-        return [{"apiVersion": found["apiVersion"], "kind": kind, **own} for own in found["items"]]
+        return [
+            {"apiVersion": found["apiVersion"], "kind": kind, **listed_item}
+            for listed_item in found["items"]
+        ]
 
     def settle(self, seconds: float = QUIET_SECONDS) -> None:
         """Wait until no pod has changed for so many seconds, and none waits for its kubelet."""
@@ -174,9 +179,9 @@ class Case:
             ],
         }
         template = {"metadata": {"labels": {"app": name}}, "spec": spec}
-        own: Raw = {"selector": selector, "template": template}
+        workload_spec: Raw = {"selector": selector, "template": template}
         if kind != "DaemonSet":
-            own["replicas"] = count = draw.choice((1, 2, 3, 3, 4, 5))
+            workload_spec["replicas"] = count = draw.choice((1, 2, 3, 3, 4, 5))
             down = {"key": "node.kubernetes.io/unreachable", "operator": "Exists"}
             spec["tolerations"] = [
                 down | {"effect": "NoExecute", "tolerationSeconds": TOLERATED_SECONDS}
@@ -187,9 +192,9 @@ class Case:
                 term = {"labelSelector": selector, "topologyKey": HOST}
                 apart = {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
                 spec["affinity"] = {"podAntiAffinity": apart}
-                own["replicas"] = count = min(count, 3)
+                workload_spec["replicas"] = count = min(count, 3)
             if kind == "StatefulSet":
-                own["podManagementPolicy"] = draw.choice(("OrderedReady", "Parallel"))
+                workload_spec["podManagementPolicy"] = draw.choice(("OrderedReady", "Parallel"))
             if draw.random() < 0.75:
                 limit = draw.choice(
                     (
@@ -203,7 +208,7 @@ class Case:
                 policy = draw.choice(("IfHealthyBudget", "AlwaysAllow"))
                 rule = {"selector": selector, "unhealthyPodEvictionPolicy": policy, **limit}
                 self.create("PodDisruptionBudget", name, spec=rule)
-        self.create(kind, name, spec=own)
+        self.create(kind, name, spec=workload_spec)
 
     # What ails it
 
@@ -214,7 +219,9 @@ class Case:
         return [pod for pod in pods if pod["spec"].get("nodeName")]
 
     def mark_unready(self, pod: Raw) -> None:
-        ready = [{"type": own, "status": "False"} for own in ("Ready", "ContainersReady")]
+        ready = [
+            {"type": condition, "status": "False"} for condition in ("Ready", "ContainersReady")
+        ]
         self.patch("Pod", f"{pod['metadata']['name']}/status", {"status": {"conditions": ready}})
 
     def one_pod_not_ready(self) -> None:
@@ -296,9 +303,9 @@ class Case:
         hosts = [pod["spec"]["nodeName"] for pod in self.pods_of_first()] or self.nodes
         nodes = [self.random.choice([*hosts, *filter(None, [self.affected] * 2)])]
         if self.random.random() < 0.3:
-            nodes.append(self.random.choice([own for own in self.nodes if own not in nodes]))
+            nodes.append(self.random.choice([node for node in self.nodes if node not in nodes]))
         before = [item for kind in PATHS for item in self.items(kind)]
-        before = [own for own in before if own["kind"] != "Event" or own["type"] == "Warning"]
+        before = [item for item in before if item["kind"] != "Event" or item["type"] == "Warning"]
         taken_at, ready = _timestamp(), self.ready_pods()
         done = subprocess.run([*kubectl, "drain", *nodes, *FLAGS], capture_output=True, check=False)
         self.settle(2 * QUIET_SECONDS)
@@ -357,7 +364,7 @@ def verdict(record: Mapping[str, Any]) -> str:
     outcome = report.outcome.value
     if outcome in ("completes", "stuck") and real["completes"] != (outcome == "completes"):
         return f"FALSE {outcome}"
-    fewer = {own.workload.rpartition("/")[2]: own.after for own in report.worst.losing}
+    fewer = {loss.workload.rpartition("/")[2]: loss.after for loss in report.worst.losing}
     if outcome == "completes" and fewer != real["fewer_ready"]:
         return f"FALSE Ready pods: {fewer}, really {real['fewer_ready']}"
     return outcome

@@ -53,14 +53,19 @@ def verdicts(record: Raw, folder: Path) -> Iterator[Verdict]:
                 found = _after_patch(made, trial["set"], pod, fix, recorded)
                 if recorded["commands"] != commands:
                     found = iter(["it is not the recorded patch"])
-                yield _verdict("patch", [f"{own}\n    {fix.message}: {commands}" for own in found])
+                yield _verdict(
+                    "patch",
+                    [f"{difference}\n    {fix.message}: {commands}" for difference in found],
+                )
     for command, count in drain_patches(made):
         after = record["drains"].get(command, {"refusal": "it is not the recorded patch"})
-        said = [_everything(own | {"count": count or own["count"]}) for own in made["sets"]]
+        said = [
+            _everything(pod_set | {"count": count or pod_set["count"]}) for pod_set in made["sets"]
+        ]
         pairs = zip(map(_everything, after.get("sets", ())), said, strict=False)
         found = [
             *filter(None, [after.get("refusal")]),
-            *(d for own in pairs for d in differences(*own)),
+            *(d for pair in pairs for d in differences(*pair)),
         ]
         yield _verdict("patch", found)
 
@@ -71,7 +76,7 @@ def drain_patches(made: Raw) -> Iterator[tuple[str, int]]:
     key = made["stored"]["apiVersion"].partition("/")[0], kind
     if (rules := BUDGET_RULES.get(key)) and rules.switchover:
         changes = [(OWNER_KINDS[key].fields[REPLICAS], 2, 2)]
-        changes += ((*next(iter(own.fields.items())), 0) for own in rules.switches[:1])
+        changes += ((*next(iter(switch.fields.items())), 0) for switch in rules.switches[:1])
         for path, value, count in changes:
             edit = SetOperatorField(ObjectIdentity(kind, NAMESPACE, NAME), key[0], path, value)
             yield edit.step(Pod(), empty_cluster()).command, count
@@ -87,7 +92,7 @@ def _read(manifest: Raw, path: Path) -> Manifests:
 
 
 def _snapshot(items: Sequence[Raw]) -> Snapshot:
-    return snapshot_from_objects((json.dumps(own).encode() for own in items), RELEASE)
+    return snapshot_from_objects((json.dumps(item).encode() for item in items), RELEASE)
 
 
 def _pods(about: str, record: Raw, change: ManifestChange) -> Verdict:
@@ -98,16 +103,16 @@ def _pods(about: str, record: Raw, change: ManifestChange) -> Verdict:
     if plan.unchecked and not plan.unchecked_headline.startswith("the rollout"):
         return Verdict(about, NOT_CHECKED, (plan.unchecked,))
     derived = plan.target.item.pods if plan.target else ()
-    sharded = (own for own in record[about]["sets"] if SHARD_LABEL in own["labels"])
-    shards = {own["labels"][SHARD_LABEL]: own for own in sharded}
+    sharded = (pod_set for pod_set in record[about]["sets"] if SHARD_LABEL in pod_set["labels"])
+    shards = {pod_set["labels"][SHARD_LABEL]: pod_set for pod_set in sharded}
     found: list[str] = []
     for real in _without_shards(record[about]["sets"]):
-        own = [pod for pod in derived if pod.name.startswith(f"{real['name']}-")]
-        pods = [(as_document(pod.template.spec), pod.template.metadata.labels) for pod in own]
+        of_set = [pod for pod in derived if pod.name.startswith(f"{real['name']}-")]
+        pods = [(as_document(pod.template.spec), pod.template.metadata.labels) for pod in of_set]
         for old in (old for old in _without_shards(before) if old["name"] == real["name"]):
             # A plan may lack the running pods that stay as they are, and need not remove any.
             is_replaced = any(gone.name.startswith(real["name"]) for gone in plan.deleted)
-            if not own or (plan.target.before is None and not is_replaced):
+            if not of_set or (plan.target.before is None and not is_replaced):
                 pods += [(old["spec"], old["labels"])] * old["count"]
             pods = pods[: real["count"]] if len(pods) == old["count"] else pods
         if len(pods) != real["count"]:
@@ -122,8 +127,8 @@ def _pods(about: str, record: Raw, change: ManifestChange) -> Verdict:
 
 def _without_shards(sets: Sequence[Raw]) -> Sequence[Raw]:
     """Take the shards of a Prometheus for one set, as kschedx does."""
-    if any("-shard-" in own["name"] for own in sets):
-        return [sets[0] | {"count": sum(own["count"] for own in sets)}]
+    if any("-shard-" in pod_set["name"] for pod_set in sets):
+        return [sets[0] | {"count": sum(pod_set["count"] for pod_set in sets)}]
     return sets
 
 
@@ -135,7 +140,9 @@ def patching_fixes(made: Raw, trial: Raw) -> Iterator[tuple[Pod, Fix, list[str]]
     report = why(snapshot, WhyQuestion(key, with_fixes=True, all_fixes=True), setup())
     for explanation in report.explanations:
         for fix in explanation.fixes.items if explanation.fixes else ():
-            if commands := [own.command for own in fix.steps if own.resource_patch and own.command]:
+            if commands := [
+                step.command for step in fix.steps if step.resource_patch and step.command
+            ]:
                 yield snapshot.all(Pod)[key], fix, commands
 
 
@@ -151,7 +158,7 @@ def _after_patch(made: Raw, index: int, pod: Pod, fix: Fix, after: Raw) -> Itera
     spec = as_document(pod.spec)
     if any(getattr(edit, "prefers_anti_affinity", False) for edit in fix.edits):
         terms = spec["affinity"]["podAntiAffinity"]
-        wishes = [{"weight": 100, "podAffinityTerm": own} for own in terms.pop(REQUIRED)]
+        wishes = [{"weight": 100, "podAffinityTerm": term} for term in terms.pop(REQUIRED)]
         terms[PREFERRED] = [*terms.get(PREFERRED, ()), *wishes]
     for number, (old, new) in enumerate(zip(made["sets"], after["sets"], strict=True)):
         if number == index or made["stored"]["kind"] != "Prometheus":  # shards share all fields

@@ -35,7 +35,7 @@ def _shape(info: inspect.Type) -> Any:
         case inspect.StructType(cls=cls) if cls is PodTemplate:
             return {"spec": POD_SPEC}
         case inspect.StructType(fields=fields):
-            return {own.encode_name: _shape(own.type) for own in fields}
+            return {field.encode_name: _shape(field.type) for field in fields}
         case inspect.UnionType(types=options):
             return next(filter(None, map(_shape, options)), None)
     return None
@@ -51,7 +51,7 @@ def _defined(schema: Any) -> Fields:
     if schema.get("x-kubernetes-preserve-unknown-fields"):
         return {}
     stated = schema.get("properties", {})
-    return {name: {} if name == "metadata" else _defined(own) for name, own in stated.items()}
+    return {name: {} if name == "metadata" else _defined(part) for name, part in stated.items()}
 
 
 def _pod_specs(fields: Fields) -> Iterator[Fields]:
@@ -71,7 +71,9 @@ def _with_read_fields(fields: Fields, shape: Any, pod: Fields) -> Fields:
     if not (isinstance(shape, dict) and fields):
         return fields
     read = (name for name in shape if "/" not in name)
-    return fields | {own: _with_read_fields(fields.get(own, {}), shape[own], pod) for own in read}
+    return fields | {
+        name: _with_read_fields(fields.get(name, {}), shape[name], pod) for name in read
+    }
 
 
 def _row(fields: Fields, types: dict[str, str]) -> str:
@@ -79,27 +81,29 @@ def _row(fields: Fields, types: dict[str, str]) -> str:
     words = []
     for name, inner in sorted(fields.items()):
         if (text := _row(inner, types)) and text not in types:
-            taken = sum(own.partition("-")[0] == name for own in types.values())
+            taken = sum(type_name.partition("-")[0] == name for type_name in types.values())
             types[text] = f"{name}-{taken + 1}"
         words.append(f"{name}:{types[text]}" if text else name)
     return " ".join(words)
 
 
 def main(*files: str) -> None:
-    kinds = {(own.groups[0], own.kind): own for own in ALL if own.custom}
+    kinds = {(row.groups[0], row.kind): row for row in ALL if row.custom}
     specs: dict[tuple[str, str], Fields] = {}
-    for crd in (own["spec"] for file in files for own in documents_in(Path(file))):
+    for crd in (document["spec"] for file in files for document in documents_in(Path(file))):
         if (key := (crd["group"], crd["names"]["kind"])) in kinds:
             for version in crd["versions"]:
                 fields = _defined(version["schema"]["openAPIV3Schema"]).get("spec", {})
                 specs[key] = _union(specs.get(key, {}), fields)
     pod: Fields = {name: {} for name in PodSpec.__struct_encode_fields__}
-    pod = reduce(_union, (own for spec in specs.values() for own in _pod_specs(spec)), pod)
+    pod = reduce(
+        _union, (pod_spec for spec in specs.values() for pod_spec in _pod_specs(spec)), pod
+    )
     types: dict[str, str] = {}
     for key, spec in sorted(specs.items()):
         kind = kinds[key]
         shape = shape_of(*key) if key in TYPES else _shape(inspect.type_info(kind.type))["spec"]
-        known = {name: own for name, own in spec.items() if name not in _OTHER_PODS}
+        known = {name: field for name, field in spec.items() if name not in _OTHER_PODS}
         if known.get("volumeClaimTemplates") == {}:  # OpenKruise does not describe them
             known["volumeClaimTemplates"] = (
                 _HEAD | pod["volumes"]["ephemeral"]["volumeClaimTemplate"]

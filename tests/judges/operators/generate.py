@@ -23,20 +23,22 @@ _WHOLE: Final = ("resources", "nodeAffinity", "podAffinity", "podAntiAffinity", 
 
 def stated(**fields: Any) -> Raw:
     """The fields that have a value."""
-    return {key: own for key, own in fields.items() if own is not None and own not in ({}, [])}
+    return {
+        key: value for key, value in fields.items() if value is not None and value not in ({}, [])
+    }
 
 
 class Draw(random.Random):
     """Draws the parts of a pod spec. Each method may return nothing."""
 
-    own: Raw
+    pod_labels: Raw
     """Labels of the resource's own pods."""
 
     def maybe(self, chance: float, *values: Any) -> Any:
         return self.choice(values) if self.random() < chance else None
 
     def some(self, chance: float, *values: Any) -> list[Any]:
-        return [own for own in values if self.random() < chance]
+        return [value for value in values if self.random() < chance]
 
     def resources(
         self, chance: float = 0.8, *, small: bool = False, more: tuple[str, ...] = ()
@@ -112,8 +114,10 @@ class Draw(random.Random):
         return self.pod_terms(chance, {"app": "cache"})
 
     def repulsion(self, chance: float = 0.3) -> Raw:
-        others = dict.fromkeys(self.own, "batch")
-        return self.pod_terms(chance, *[self.own, self.own, others] * 3, {"tier": "data"})
+        others = dict.fromkeys(self.pod_labels, "batch")
+        return self.pod_terms(
+            chance, *[self.pod_labels, self.pod_labels, others] * 3, {"tier": "data"}
+        )
 
     def affinity(self, share: float = 1) -> Raw:
         affinity = stated(
@@ -129,7 +133,7 @@ class Draw(random.Random):
                 maxSkew=1,
                 topologyKey=key,
                 whenUnsatisfiable=how,
-                labelSelector={"matchLabels": self.own},
+                labelSelector={"matchLabels": self.pod_labels},
                 minDomains=self.maybe(0.15 if how == "DoNotSchedule" else 0, 4),
                 nodeTaintsPolicy=self.maybe(0.1, "Honor"),
             )
@@ -167,7 +171,7 @@ class Draw(random.Random):
 
 
 def cloudnative_pg(draw: Draw) -> Raw:
-    draw.own = {"cnpg.io/cluster": NAME}
+    draw.pod_labels = {"cnpg.io/cluster": NAME}
     affinity = stated(
         enablePodAntiAffinity=draw.maybe(0.3, True, False),
         podAntiAffinityType=draw.maybe(0.6, "required", "required", "preferred"),
@@ -192,13 +196,13 @@ def cloudnative_pg(draw: Draw) -> Raw:
         inheritedMetadata=draw.labels(),
         plugins=draw.maybe(RARELY, [plugin]),
         postgresql=draw.maybe(
-            0.3, *({"parameters": {"shared_buffers": own}} for own in ("256MB", "900MB", "7GB"))
+            0.3, *({"parameters": {"shared_buffers": size}} for size in ("256MB", "900MB", "7GB"))
         ),
     )
 
 
 def zalando(draw: Draw) -> Raw:
-    draw.own = {"cluster-name": NAME}
+    draw.pod_labels = {"cluster-name": NAME}
     return stated(
         teamId="data",
         postgresql={"version": "17"},
@@ -217,7 +221,7 @@ def zalando(draw: Draw) -> Raw:
 
 
 def rabbitmq(draw: Draw) -> Raw:
-    draw.own = {"app.kubernetes.io/name": NAME}
+    draw.pod_labels = {"app.kubernetes.io/name": NAME}
     main = stated(name="rabbitmq", resources=draw.main_resources())
     spec = draw.pod_spec([*draw.some(0.4, main), *draw.helpers()], share=0.5)
     setup = stated(name="setup-container", resources=draw.resources(small=True))
@@ -237,7 +241,7 @@ def rabbitmq(draw: Draw) -> Raw:
 
 
 def _monitoring(draw: Draw, program: str) -> Raw:
-    draw.own = {"app.kubernetes.io/name": program}
+    draw.pod_labels = {"app.kubernetes.io/name": program}
     main = stated(name=program, resources=draw.main_resources())
     reloader = stated(name="config-reloader", resources=draw.resources(small=True))
     return draw.placement() | stated(
@@ -265,7 +269,7 @@ def prometheus(draw: Draw) -> Raw:
 
 def eck(draw: Draw) -> Raw:
     def node_set(name: str, roles: Any) -> Raw:
-        draw.own = draw.choice(
+        draw.pod_labels = draw.choice(
             (
                 {f"{ECK}/cluster-name": NAME},
                 {f"{ECK}/statefulset-name": f"{NAME}-es-{name}"},
@@ -290,15 +294,15 @@ def eck(draw: Draw) -> Raw:
 
 def kuberay(draw: Draw) -> Raw:
     def group(name: str) -> Raw:
-        draw.own = draw.choice(
+        draw.pod_labels = draw.choice(
             ({"ray.io/cluster": NAME}, {"ray.io/group": name}, {"ray.io/node-type": "worker"})
         )
         main = stated(name="ray", image="rayproject/ray:2.50.0", resources=draw.main_resources())
         template = stated(metadata=draw.labels(), spec=draw.pod_spec([main, *draw.helpers()]))
-        own = stated(
+        settings = stated(
             labels=draw.maybe(0.1, {"tier": "data"}), resources=draw.maybe(0.1, {"cpu": "2"})
         )
-        return {"rayStartParams": {}, "template": template, **own}
+        return {"rayStartParams": {}, "template": template, **settings}
 
     def workers(name: str) -> Raw:
         return group(name) | stated(
@@ -345,7 +349,7 @@ def manifests(kind: str, seed: str) -> tuple[Raw, Raw]:
 
     def manifest(fields: Raw) -> Raw:
         metadata = stated(name=NAME, namespace=NAMESPACE, annotations=fields.get("annotations"))
-        spec = {key: own for key, own in fields.items() if key != "annotations"}
+        spec = {key: value for key, value in fields.items() if key != "annotations"}
         return {"apiVersion": api_version, "kind": kind, "metadata": metadata, "spec": spec}
 
     return manifest(first), manifest(_mixed(draw, first, generate(draw)))
@@ -358,14 +362,14 @@ def _mixed(draw: Draw, old: Raw, new: Raw) -> Raw:
         if key in ("nodeSets", "workerGroupSpecs") and was and now:
             names = ("name", "groupName")
             mixed[key] = [
-                _mixed(draw, own, other | {name: own[name] for name in names if name in own})
-                for own, other in zip(was, now * 2, strict=False)
+                _mixed(draw, first, other | {name: first[name] for name in names if name in first})
+                for first, other in zip(was, now * 2, strict=False)
             ]
         elif isinstance(was, dict) and isinstance(now, dict) and key not in _WHOLE:
             mixed[key] = _mixed(draw, was, now)
         else:
             mixed[key] = now if draw.random() < 0.25 else was
-    return {key: own for key, own in mixed.items() if own is not None}
+    return {key: value for key, value in mixed.items() if value is not None}
 
 
 ZALANDO_SETTINGS: Final = (
@@ -384,7 +388,7 @@ def configuration(kind: str) -> dict[str, str]:
             "cpu_limit": "1",
             "memory_limit": "500Mi",
         }
-        shipped = {f"default_{key}": own for key, own in defaults.items()}
+        shipped = {f"default_{key}": value for key, value in defaults.items()}
         return shipped | {"min_cpu_limit": "250m", "min_memory_limit": "250Mi"}
     if KINDS[kind][0] == "prometheus":  # as in the chart kube-prometheus-stack
         return {"config-reloader-cpu": "0", "config-reloader-memory": "0"}

@@ -18,7 +18,7 @@ _DEFAULTS: Final = (("operator", "Equal"), ("schedulerName", "default-scheduler"
 
 
 def _milli(amounts: Raw) -> Counter[str]:
-    return Counter({name: nano(own) // 10**6 for name, own in amounts.items()})
+    return Counter({name: nano(quantity) // 10**6 for name, quantity in amounts.items()})
 
 
 def _requests(holder: Raw) -> Counter[str]:
@@ -29,10 +29,10 @@ def _requests(holder: Raw) -> Counter[str]:
 def total_requests(spec: Raw) -> dict[str, int]:
     """Return what the scheduler reserves for a pod, in thousandths."""
     running, peak = Counter[str](), Counter[str]()
-    for own in spec.get("initContainers", ()):
-        peak |= running + _requests(own)
-        if own.get("restartPolicy") == "Always":
-            running += _requests(own)
+    for container in spec.get("initContainers", ()):
+        peak |= running + _requests(container)
+        if container.get("restartPolicy") == "Always":
+            running += _requests(container)
     total = sum(map(_requests, spec["containers"]), running) | peak
     return dict(sorted({**total, **_requests(spec)}.items()))
 
@@ -40,28 +40,30 @@ def total_requests(spec: Raw) -> dict[str, int]:
 def scheduling(spec: Raw) -> Raw:
     """Return the total requests and the placement rules, without the API server's tolerations."""
     tolerations = [
-        own for own in spec.get("tolerations", ()) if own.get("tolerationSeconds") != 300
+        toleration
+        for toleration in spec.get("tolerations", ())
+        if toleration.get("tolerationSeconds") != 300
     ]
     rules = _normal({key: spec.get(key) for key in _RULES} | {"tolerations": tolerations})
-    affinities = {f"affinity.{key}": own for key, own in rules.pop("affinity", {}).items()}
+    affinities = {f"affinity.{key}": rule for key, rule in rules.pop("affinity", {}).items()}
     return rules | affinities | {"requests": total_requests(spec)}
 
 
 def amounts(spec: Raw) -> Raw:
     """Return the requests and limits of each container."""
     return {
-        own["name"]: (
-            dict(_requests(own)),
-            dict(_milli(own.get("resources", {}).get("limits", {}))),
+        container["name"]: (
+            dict(_requests(container)),
+            dict(_milli(container.get("resources", {}).get("limits", {}))),
         )
-        for own in (*spec["containers"], *spec.get("initContainers", ()))
+        for container in (*spec["containers"], *spec.get("initContainers", ()))
     }
 
 
 def selected_labels(spec: Raw, labels: Raw) -> Raw:
     """Return those of a pod's labels that the rules of `spec` select."""
     text = json.dumps(_normal([spec.get("affinity"), spec.get("topologySpreadConstraints")]))
-    return {f"label {key}": own for key, own in labels.items() if f'"key": "{key}"' in text}
+    return {f"label {key}": value for key, value in labels.items() if f'"key": "{key}"' in text}
 
 
 def differences(real: Raw, said: Raw) -> Iterator[str]:
@@ -73,12 +75,12 @@ def differences(real: Raw, said: Raw) -> Iterator[str]:
 def _normal(value: Any) -> Any:
     """Sort lists, write selectors as expressions, and drop what is empty or the default."""
     if isinstance(value, list):
-        texts = {json.dumps(_normal(own), sort_keys=True) for own in value}
-        return [json.loads(own) for own in sorted(texts)]
+        texts = {json.dumps(_normal(member), sort_keys=True) for member in value}
+        return [json.loads(text) for text in sorted(texts)]
     if not isinstance(value, dict):
         return value
     if labels := value.get("matchLabels"):
-        tests = [{"key": key, "operator": "In", "values": [own]} for key, own in labels.items()]
+        tests = [{"key": key, "operator": "In", "values": [label]} for key, label in labels.items()]
         value = {"matchExpressions": [*value.get("matchExpressions", ()), *tests]}
-    normal = {key: _normal(own) for key, own in value.items() if (key, own) not in _DEFAULTS}
-    return {key: own for key, own in normal.items() if own}
+    normal = {key: _normal(part) for key, part in value.items() if (key, part) not in _DEFAULTS}
+    return {key: part for key, part in normal.items() if part}

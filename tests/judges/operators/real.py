@@ -44,10 +44,12 @@ def prepare(api: Api) -> None:
 def operator_of(kind: str, home: Path, api: Api) -> Iterator[Operator]:
     """Install the CRD of a kind, and run the oracle that `build.sh` left in `home`."""
     documents = yaml.load_all((home / "crds.yaml").read_text(), yaml.CSafeLoader)
-    crd = next(own for own in documents if own and own["spec"]["names"]["kind"] == kind)
+    crd = next(
+        document for document in documents if document and document["spec"]["names"]["kind"] == kind
+    )
     api.create("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", crd)
     spec = crd["spec"]
-    version = next(own["name"] for own in spec["versions"] if own["storage"])
+    version = next(served["name"] for served in spec["versions"] if served["storage"])
     path = f"/apis/{spec['group']}/{version}/namespaces/{NAMESPACE}/{spec['names']['plural']}"
     for _ in range(600):
         if api.call("GET", path)[0] == 200:
@@ -97,7 +99,7 @@ class Operator:
             raise RefusedError(answer["refusal"])
         stored = _only(answer["stored"], "apiVersion", "kind", "spec")
         stored["metadata"] = _only(resource["metadata"], "name", "namespace", "annotations")
-        return {"stored": stored, "sets": [self._set(own) for own in answer["sets"]]}
+        return {"stored": stored, "sets": [self._set(pod_set) for pod_set in answer["sets"]]}
 
     def _set(self, made: Raw) -> Raw:
         """Reduce a set to what affects scheduling, with a pod as the API server admits it."""
@@ -124,7 +126,7 @@ def _only(item: Raw, *keys: str) -> Raw:
 
 def _reduced(spec: Raw) -> Raw:
     lists = {
-        name: [_only(own, *_CONTAINER_FIELDS) for own in spec.get(name, ())]
+        name: [_only(container, *_CONTAINER_FIELDS) for container in spec.get(name, ())]
         for name in ("containers", "initContainers")
     }
     return stated(**_only(spec, *_POD_FIELDS), **lists)

@@ -22,9 +22,9 @@ _MOST_REFUSALS: Final = 30
 def records(operator: Operator, kind: str, seed: str) -> Iterator[Raw]:
     """Yield records without end. Resources that the operator refuses are passed over."""
     refusals = 0
-    for own in (f"{seed}/{number}" for number in count()):
-        first, second = manifests(kind, own)
-        draw = random.Random(own)
+    for case_seed in (f"{seed}/{number}" for number in count()):
+        first, second = manifests(kind, case_seed)
+        draw = random.Random(case_seed)
         shipped = configuration(kind)
         operator.config = shipped
         try:
@@ -35,13 +35,15 @@ def records(operator: Operator, kind: str, seed: str) -> Iterator[Raw]:
             if refusals > _MOST_REFUSALS:
                 raise
             continue
-        refusals, record = 0, {"seed": own, "new": new, "changed": changed}
+        refusals, record = 0, {"seed": case_seed, "new": new, "changed": changed}
         if kind == "postgresql" and draw.random() < 0.5:
             # `check` cannot know these settings, but a patch must keep what they put into the pod.
             operator.config = shipped | draw.choice(ZALANDO_SETTINGS)
             new = record["configured"] = operator.create(first)
         trials = (_trial(operator, first, new, draw) for _ in range(_TRIALS))
-        record["drains"] = {own: _patched(operator, first, [own]) for own, _ in drain_patches(new)}
+        record["drains"] = {
+            patch: _patched(operator, first, [patch]) for patch, _ in drain_patches(new)
+        }
         yield record | {"trials": [trial for trial in trials if trial["fixes"]]}
 
 
@@ -67,7 +69,7 @@ def _patched(operator: Operator, manifest: Raw, commands: list[str]) -> Raw:
 
 
 def write(path: Path, made: Iterable[Raw]) -> None:
-    text = "".join(json.dumps(own, separators=(",", ":")) + "\n" for own in made)
+    text = "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in made)
     path.write_bytes(gzip.compress(text.encode(), mtime=0))
 
 

@@ -46,7 +46,7 @@ def _changed(kind: ServedKind, body: Raw, chance: random.Random) -> Raw:
     field = Field.root(kind)
     while field.children and (len(field.path) < 2 or chance.random() < 0.75):
         children = list(field.children.values())
-        present = [own for own in children if own.get(body) is not None]
+        present = [child for child in children if child.get(body) is not None]
         field = chance.choice(present if present and chance.random() < 0.5 else children)
     variants = list(field.variants(field.get(body)))
     if not variants or (field.path[-1] == ANY and None in variants):
@@ -73,7 +73,7 @@ def _is_whole(value: Any, field: str = "") -> bool:
 
 def _pairs(kinds: list[ServedKind], chance: random.Random) -> Iterator[tuple[ServedKind, Raw, Raw]]:
     """Yield an old and a new body that differ in up to three fields. Each is valid on its own."""
-    weights = [4 if own.head["kind"] in _FAVOURED else 1 for own in kinds]
+    weights = [4 if candidate.head["kind"] in _FAVOURED else 1 for candidate in kinds]
     while True:
         kind = chance.choices(kinds, weights)[0]
         bodies = [chance.choice(kind.seeds)]
@@ -81,7 +81,10 @@ def _pairs(kinds: list[ServedKind], chance: random.Random) -> Iterator[tuple[Ser
             body = bodies[-1]
             for _ in range(steps):
                 tries = (_changed(kind, body, chance) for _ in range(8))
-                body = next((own for own in tries if own != body and _is_valid(own, kind)), body)
+                body = next(
+                    (attempt for attempt in tries if attempt != body and _is_valid(attempt, kind)),
+                    body,
+                )
             bodies.append(body)
         if bodies[1] != bodies[2] and _is_valid(bodies[1], kind):
             yield kind, bodies[1], bodies[2]
@@ -133,7 +136,7 @@ def output_of(*arguments: str) -> str:
 
 def verdicts(recorded: Raw, view: str, folder: Path) -> dict[str, str]:
     """Return for each object: accepted, refused, not checked, missed or false error."""
-    new, base, cluster, nodes = (folder / f"{own}.json" for own in ("new", "base", "all", "node"))
+    new, base, cluster, nodes = (folder / f"{stem}.json" for stem in ("new", "base", "all", "node"))
     new.write_text(as_list(recorded["new"]))
     base.write_text(as_list(recorded["base"]))
     cluster.write_text(recorded["snapshot"])
@@ -143,10 +146,16 @@ def verdicts(recorded: Raw, view: str, folder: Path) -> dict[str, str]:
     options = ["--base", str(base), recorded["mode"], f"--k8s-version={recorded['version']}"]
     report = json.loads(output_of("check", str(new), *source, *options, "--allow-empty", "-ojson"))
     findings = report["findings"]
-    errors = {own["object"]["name"] for own in findings if own["rule"] == "immutable-field"}
-    doubts = {own["object"]["name"] for own in findings if "server may refuse" in own["message"]}
+    errors = {
+        finding["object"]["name"] for finding in findings if finding["rule"] == "immutable-field"
+    }
+    doubts = {
+        finding["object"]["name"]
+        for finding in findings
+        if "server may refuse" in finding["message"]
+    }
     told = {}
-    for name in (own["metadata"]["name"] for own in recorded["new"]):
+    for name in (item["metadata"]["name"] for item in recorded["new"]):
         if name in recorded["accepted"]:
             told[name] = "false error" if name in errors else "accepted"
         else:

@@ -42,8 +42,8 @@ class Field:
 
     def _child(self, key: str, schema: Raw) -> Field:
         name = (schema.get("allOf") or [schema])[0].get("$ref", "").rpartition("/")[2]
-        own = self.kind.schemas[name] if name else schema
-        return Field(self.kind, (*self.path, key), own, (*self.types, name.rpartition(".")[2]))
+        of_field = self.kind.schemas[name] if name else schema
+        return Field(self.kind, (*self.path, key), of_field, (*self.types, name.rpartition(".")[2]))
 
     @cached_property
     def children(self) -> dict[str, Field]:
@@ -83,12 +83,12 @@ class Field:
         if self.is_map:
             items = self._child(ANY, self.schema["additionalProperties"]).values
             return [{"a": item} for item in items]
-        usable = (name for name, own in self.children.items() if own.values)
+        usable = (name for name, child in self.children.items() if child.values)
         names = [n for n in self.schema.get("required", ()) if n in self.children]
         parts = {n: self.children[n].values for n in names or [next(usable, None)] if n}
         if not parts or not all(parts.values()):
             return []
-        return [{name: own[n % len(own)] for name, own in parts.items()} for n in (0, 1)]
+        return [{name: values[n % len(values)] for name, values in parts.items()} for n in (0, 1)]
 
     def variants(self, present: Any) -> Iterator[Any]:
         """Yield values to put in place of the present one. None stands for no value."""

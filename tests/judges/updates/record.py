@@ -43,7 +43,7 @@ class Walk:
         self._is_fixed = False
         for number, seed in enumerate(kind.seeds):
             state = state_of(seed, kind)
-            is_first = all(state_of(own, kind) != state for own in kind.seeds[:number])
+            is_first = all(state_of(earlier, kind) != state for earlier in kind.seeds[:number])
             for field in Field.root(kind).children.values():
                 self._walk(seed, field, in_pods=is_first)
 
@@ -71,7 +71,7 @@ class Walk:
 
     def is_in_pod(self, path: Path) -> bool:
         """Return whether `stored_template` has the defaults of this field."""
-        return any(path[: len(own)] == own != path for own in self.pod_specs)
+        return any(path[: len(spec)] == spec != path for spec in self.pod_specs)
 
     def _change(self, seed: Raw, field: Field) -> set[bool]:
         """Try the updates between all valid variants of a field, and return the verdicts."""
@@ -80,12 +80,12 @@ class Walk:
         for text in texts:
             if text not in self.created:
                 self.created[text] = self.kind.create(json.loads(text))
-        valid = [(json.loads(text), own) for text in texts if (own := self.created[text])]
+        valid = [(json.loads(text), existing) for text in texts if (existing := self.created[text])]
         verdicts = set()
         for (n, (old, (number, stored))), (m, (new, _)) in permutations(enumerate(valid), 2):
             if min(n, m) > 1 and abs(n - m) > 1:
                 continue
-            patch = merge_patch(*(self.kind.manifest(own, number) for own in (old, new)))
+            patch = merge_patch(*(self.kind.manifest(body, number) for body in (old, new)))
             url = f"{self.kind.url}/{stored['metadata']['name']}?dryRun=All"
             code, said = self.kind.api.call("PATCH", url, patch, MERGE)
             assert code in (200, 403, 422), said
@@ -102,13 +102,13 @@ class Walk:
                 for pair in zip(sent, stored, strict=False):
                     compare(*pair, (*path, ANY))
             elif isinstance(sent, dict) and isinstance(stored, dict):
-                tried = {own[-1] for own in self.tried if own[:-1] == path}
+                tried = {tried_path[-1] for tried_path in self.tried if tried_path[:-1] == path}
                 for name in sent.keys() | tried:
-                    own = (*path, ANY if path in self.maps else name)
+                    child_path = (*path, ANY if path in self.maps else name)
                     if not sent.get(name):
                         how = "empty" if name in sent else "absent"
-                        seen[own][how].add(json.dumps(stored.get(name), sort_keys=True))
-                    compare(sent.get(name), stored.get(name), own)
+                        seen[child_path][how].add(json.dumps(stored.get(name), sort_keys=True))
+                    compare(sent.get(name), stored.get(name), child_path)
 
         for text, created in self.created.items():
             if created:
@@ -124,7 +124,7 @@ def merge_patch(old: Any, new: Any) -> Any:
 
 
 def state_of(body: Raw, kind: ServedKind) -> str:
-    return next((own for own in kind.states if tables.is_in_state(body, own)), "")
+    return next((state for state in kind.states if tables.is_in_state(body, state)), "")
 
 
 def _stored_form(walk: Walk) -> tuple[UpdateRules, set[Path]]:
@@ -134,7 +134,7 @@ def _stored_form(walk: Walk) -> tuple[UpdateRules, set[Path]]:
     for path, seen in walk.observed().items():
         absent = seen["absent"] or {"null"}
         if len(absent) > 1:
-            varying |= set() if any(own.startswith("{") for own in absent) else {path}
+            varying |= set() if any(text.startswith("{") for text in absent) else {path}
         elif (value := json.loads(min(absent))) and not isinstance(value, dict):
             defaults[path[:-1]][path[-1]] = value
         if (seen["empty"] - absent) & _EMPTY:
@@ -149,12 +149,16 @@ def rows_of(walk: Walk) -> Iterator[Row]:
     refused: set[Path] = set()
     voted: set[Path] = set()
     for state in ("", *walk.kind.states):
-        probes = [own for own in walk.probes if state_of(own.old, walk.kind) == state]
+        probes = [probe for probe in walk.probes if state_of(probe.old, walk.kind) == state]
         votes = _votes(probes, rules, walk.maps)
-        for path in (own for own in varying if own in votes and not walk.is_in_pod(own)):
+        for path in (
+            candidate
+            for candidate in varying
+            if candidate in votes and not walk.is_in_pod(candidate)
+        ):
             # Nobody knows the value that the server chose, and the manifest may state just that.
             votes[path]["add"].add(False)
-        refused |= {path for path, own in votes.items() if {True} in own.values()}
+        refused |= {path for path, of_path in votes.items() if {True} in of_path.values()}
         voted |= votes.keys()
         for path, actions in _compress(votes, (), inherited=False):
             yield walk.kind.name, state, ".".join(path), "refuses", actions
@@ -170,7 +174,7 @@ def rows_of(walk: Walk) -> Iterator[Row]:
 
 
 def _matters(path: Path, refused: set[Path]) -> bool:
-    return any(own[: len(path)] == path for own in refused)
+    return any(other[: len(path)] == path for other in refused)
 
 
 def _votes(probes: Iterable[Probe], rules: UpdateRules, maps: set[Path]) -> Votes:
@@ -198,8 +202,8 @@ def _actions(old: Raw, new: Raw, maps: set[Path]) -> set[tuple[Path, str]]:
 
 
 def _verdicts_below(votes: Votes, path: Path) -> set[bool]:
-    below = (actions for own, actions in votes.items() if own[: len(path)] == path)
-    return {verdict for actions in below for own in actions.values() for verdict in own}
+    below = (actions for other, actions in votes.items() if other[: len(path)] == path)
+    return {verdict for actions in below for action in actions.values() for verdict in action}
 
 
 def _compress(votes: Votes, path: Path, *, inherited: bool) -> Iterator[tuple[Path, str]]:
@@ -209,11 +213,13 @@ def _compress(votes: Votes, path: Path, *, inherited: bool) -> Iterator[tuple[Pa
         if verdicts != {inherited}:
             yield path, ALL if True in verdicts else "nothing"
         return
-    actions = sorted(name for name, own in votes.get(path, {}).items() if own == {True})
+    actions = sorted(name for name, vote in votes.get(path, {}).items() if vote == {True})
     if actions or inherited:
         yield path, ",".join(actions) or "nothing"
-    children = sorted({own[: len(path) + 1] for own in votes if own[: len(path)] == path} - {path})
-    immutable = sum(_verdicts_below(votes, own) == {True} for own in children)
+    children = sorted(
+        {vote[: len(path) + 1] for vote in votes if vote[: len(path)] == path} - {path}
+    )
+    immutable = sum(_verdicts_below(votes, child_path) == {True} for child_path in children)
     mostly = len(children) > 1 and immutable >= _MOSTLY * len(children)
     if mostly:
         yield (*path, ANY), ALL
@@ -223,9 +229,12 @@ def _compress(votes: Votes, path: Path, *, inherited: bool) -> Iterator[tuple[Pa
 
 def discovery(api: Api) -> Iterator[Row]:
     groups = api.call("GET", "/apis")[1]["groups"]
-    for version in ("v1", *(own["groupVersion"] for group in groups for own in group["versions"])):
-        for own in resources_of(api, version):
-            yield version, own["kind"], "Namespaced" if own["namespaced"] else "Cluster"
+    for version in (
+        "v1",
+        *(served["groupVersion"] for group in groups for served in group["versions"]),
+    ):
+        for resource in resources_of(api, version):
+            yield version, resource["kind"], "Namespaced" if resource["namespaced"] else "Cluster"
 
 
 def write(table: str, minor: int, rows: Sequence[Row]) -> None:
@@ -234,7 +243,7 @@ def write(table: str, minor: int, rows: Sequence[Row]) -> None:
     minors: dict[Row, set[str]] = defaultdict(set)
     for *row, listed in (line.split("\t") for line in file.read_text().splitlines()):
         minors[tuple(row)] = set(listed.split(",")) - {str(minor)}
-    for own in rows:
-        minors[own].add(str(minor))
-    lines = ((*own, ",".join(sorted(minors[own]))) for own in sorted(minors) if minors[own])
+    for listed_row in rows:
+        minors[listed_row].add(str(minor))
+    lines = ((*key, ",".join(sorted(minors[key]))) for key in sorted(minors) if minors[key])
     file.write_text("".join("\t".join(line) + "\n" for line in lines))

@@ -45,7 +45,7 @@ def minor_of(api: Api) -> int:
 
 def resources_of(api: Api, api_version: str) -> list[Raw]:
     listed = api.call("GET", _root(api_version))[1].get("resources", ())
-    return [own for own in listed if "/" not in own["name"]]
+    return [resource for resource in listed if "/" not in resource["name"]]
 
 
 def _root(api_version: str) -> str:
@@ -69,9 +69,9 @@ class ServedKind:
             api.create("/api/v1/namespaces", {"metadata": {"name": self.namespace}})
         self.schemas: Raw = api.call("GET", f"/openapi/v3{root}")[1]["components"]["schemas"]
         self.schema: Raw = next(
-            own
-            for own in self.schemas.values()
-            for named in own.get("x-kubernetes-group-version-kind", ())
+            schema
+            for schema in self.schemas.values()
+            for named in schema.get("x-kubernetes-group-version-kind", ())
             if named["kind"] == entry["kind"]
         )
 
@@ -112,7 +112,10 @@ class ServedKind:
             )
         for _ in range(200 if self.head["kind"] == "CustomResourceDefinition" else 0):
             conditions = self.api.call("GET", url)[1]["status"]["conditions"] or ()
-            if any((own["type"], own["status"]) == ("Established", "True") for own in conditions):
+            if any(
+                (condition["type"], condition["status"]) == ("Established", "True")
+                for condition in conditions
+            ):
                 break
             time.sleep(0.02)
 

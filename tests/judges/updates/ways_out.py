@@ -56,7 +56,7 @@ def _port(number: int) -> Raw:
 
 def _claims(*names: str, size: str = "1Gi") -> Raw:
     spec = _SIZE | {"resources": {"requests": {"storage": size}}}
-    return {"volumeClaimTemplates": [{"metadata": {"name": own}, "spec": spec} for own in names]}
+    return {"volumeClaimTemplates": [{"metadata": {"name": name}, "spec": spec} for name in names]}
 
 
 def _relabelled(kind: str, labels: Raw = NEW, *others: Raw, **more: Any) -> tuple[list, list]:
@@ -107,12 +107,12 @@ CASES: Final[dict[str, tuple[list[Raw], list[Raw]]]] = {
     "role": _beside(
         "rbac.authorization.k8s.io/v1",
         "RoleBinding",
-        *({"roleRef": {"kind": "Role", "name": own}} for own in "ab"),
+        *({"roleRef": {"kind": "Role", "name": name}} for name in "ab"),
     ),
     "class": _beside(
         "storage.k8s.io/v1",
         "StorageClass",
-        *({"provisioner": "a.example", "parameters": {"type": own}} for own in "ab"),
+        *({"provisioner": "a.example", "parameters": {"type": name}} for name in "ab"),
     ),
     "secret": _beside("v1", "Secret", {"type": "Opaque"}, {"type": "example.com/a"}),
 }
@@ -122,7 +122,7 @@ CASES: Final[dict[str, tuple[list[Raw], list[Raw]]]] = {
 class Case:
     def __init__(self, name: str, plane: ControlPlane, folder: Path) -> None:
         self.name, self.api = name, Api(plane.server)
-        self.files = [folder / f"{name}.{own}.json" for own in ("old", "new")]
+        self.files = [folder / f"{name}.{version}.json" for version in ("old", "new")]
         for file, items in zip(self.files, CASES[name], strict=True):
             file.write_text(as_list(items))
         self.environment = os.environ | {
@@ -151,7 +151,7 @@ class Case:
     def runs(self, manifests: list[Raw]) -> bool:
         """Return whether the namespace has the pods of the manifests, all Ready, and no others."""
         pods, wanted = self.items("pods"), 0
-        for item in (own for own in manifests if "template" in own.get("spec", {})):
+        for item in (manifest for manifest in manifests if "template" in manifest.get("spec", {})):
             count = 3 if item["kind"] == "DaemonSet" else item["spec"].get("replicas", 1)
             wanted += count
             if sum(_is_ready_pod_of(pod, item) for pod in pods) < count:
@@ -168,26 +168,30 @@ class Case:
         old, new = map(str, self.files)
         options = "--base", old, "-n", self.name, "--server-side", "-ojson"
         findings = json.loads(output_of("check", new, *options, *source))["findings"]
-        fixes = [own["fix"] for own in findings if own["rule"] == "immutable-field" and own["fix"]]
+        fixes = [
+            finding["fix"]
+            for finding in findings
+            if finding["rule"] == "immutable-field" and finding["fix"]
+        ]
         self.commands = [step["command"] for fix in fixes[:1] for step in fix["steps"]]
 
     def follow(self) -> str:
         """Run the printed commands around the apply, and return what went wrong."""
-        claims = {own["metadata"]["uid"] for own in self.items("persistentvolumeclaims")}
-        later = [own for own in self.commands if "rollout status" in own]
-        first = [own for own in self.commands if own not in later]
+        claims = {claim["metadata"]["uid"] for claim in self.items("persistentvolumeclaims")}
+        later = [command for command in self.commands if "rollout status" in command]
+        first = [command for command in self.commands if command not in later]
         if not (first and all(map(self.shell, first)) and self.apply(self.files[1])):
             return "the change is still refused"
         if not (all(map(self.shell, later)) and _wait(lambda: self.runs(CASES[self.name][1]))):
             return "the new pods are not Ready, or old ones are left"
-        left = (own["metadata"] for own in self.items("persistentvolumeclaims"))
-        lost = claims - {own["uid"] for own in left if "deletionTimestamp" not in own}
+        left = (claim["metadata"] for claim in self.items("persistentvolumeclaims"))
+        lost = claims - {claim["uid"] for claim in left if "deletionTimestamp" not in claim}
         return "a claim is lost" if lost else ""
 
 
 def _is_ready_pod_of(pod: Raw, item: Raw) -> bool:
     template, spec = item["spec"]["template"], pod["spec"]
-    volumes = {own["name"] for own in spec.get("volumes", ())}
+    volumes = {volume["name"] for volume in spec.get("volumes", ())}
     return (
         template["metadata"]["labels"].items() <= pod["metadata"]["labels"].items()
         and "ownerReferences" in pod["metadata"]

@@ -44,7 +44,7 @@ def record(binaries: Path, operator: str, what: str, count: int, *, seed: str, f
             for first in range(0, len(names), size):
                 records = run({name: draw(operator, name) for name in names[first : first + size]})
                 plane.check_alive()
-                lines = (json.dumps(own, separators=(",", ":")) for own in records)
+                lines = (json.dumps(line, separators=(",", ":")) for line in records)
                 with Path(file).open("ab", buffering=0) as out:
                     out.write(gzip.compress("".join(f"{line}\n" for line in lines).encode()))
 
@@ -64,7 +64,8 @@ def judge(*files: str) -> int:
                     failed + bool(found),
                 )
                 sys.stdout.writelines(
-                    f"{case['id']} {case['workload'].partition('/')[0]}: {own}\n" for own in found
+                    f"{case['id']} {case['workload'].partition('/')[0]}: {difference}\n"
+                    for difference in found
                 )
     sys.stdout.write(f"{failed} of {count} cases differ; {patched} had the commands of a fix run\n")
     return int(failed > 0 or not count)

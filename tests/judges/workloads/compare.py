@@ -43,11 +43,13 @@ def _release(record: Raw) -> Release:
 
 
 def _snapshot(record: Raw, items: Iterable[Raw]) -> Snapshot:
-    return snapshot_from_objects((json.dumps(own).encode() for own in items), _release(record))
+    return snapshot_from_objects((json.dumps(item).encode() for item in items), _release(record))
 
 
 def _pods(record: Raw, items: Iterable[Raw]) -> list[Pod]:
-    return list(_snapshot(record, (own for own in items if own["kind"] == "Pod")).all(Pod).values())
+    return list(
+        _snapshot(record, (item for item in items if item["kind"] == "Pod")).all(Pod).values()
+    )
 
 
 def wrong_outcome(record: Raw, *, completed: bool) -> str:
@@ -66,7 +68,7 @@ def rollout_differences(record: Raw) -> list[str]:
     Besides what `differences` compares, the same pods must have survived, as after an update in
     place.
     """
-    first = {own["metadata"]["uid"] for own in record["before"]["items"]}
+    first = {item["metadata"]["uid"] for item in record["before"]["items"]}
 
     def state(name: str, uid: str, node: str, image: str, *, ready: bool) -> Raw:
         return {
@@ -125,12 +127,15 @@ def _fields(pod: Pod, record: Raw) -> str:
     spec = as_document(pod.spec)
     fields: dict[str, Any] = {key: spec[key] for key in _RULES if spec.get(key)}
     fields["tolerations"] = sorted(
-        json.dumps(own, sort_keys=True) for own in spec.get("tolerations", ())
+        json.dumps(toleration, sort_keys=True) for toleration in spec.get("tolerations", ())
     )
-    for own in (*pod.spec.init_containers, *pod.spec.containers):
-        sides = own.resources.limits | own.resources.requests, own.resources.limits
-        fields[own.name] = (
-            own.restartable,
+    for container in (*pod.spec.init_containers, *pod.spec.containers):
+        sides = (
+            container.resources.limits | container.resources.requests,
+            container.resources.limits,
+        )
+        fields[container.name] = (
+            container.restartable,
             [{name: nano(side[name]) for name in side} for side in sides],
         )
     if (
@@ -144,20 +149,22 @@ def _fields(pod: Pod, record: Raw) -> str:
 def derived_differences(record: Raw) -> list[str]:
     """Compare the pods that `check` derives from the manifest with those of the real controller."""
     items, release = record["before"]["items"], _release(record)
-    empty = _snapshot(record, (own for own in items if "namespace" not in own["metadata"]))
+    empty = _snapshot(record, (item for item in items if "namespace" not in item["metadata"]))
     change = ManifestChange(parse_manifests(json.dumps(record["manifest"]), record["id"]))
     applied = apply(plan_delivery(change, empty, release), control_plane(KubeScheduler(release)))
     derived = Counter(_fields(live.pod, record) for live in applied.world.store.pods.values())
     real = Counter(_fields(pod, record) for pod in _pods(record, items))
     return [
-        *(f"only real: {own}" for own in real - derived),
-        *(f"only derived: {own}" for own in derived - real),
+        *(f"only real: {fact}" for fact in real - derived),
+        *(f"only derived: {fact}" for fact in derived - real),
     ]
 
 
 def fix_of(record: Raw) -> tuple[Pod, Fix] | None:
     """Return a Pending pod, and one of its fixes whose commands change the workload."""
-    pod = next((own for own in _pods(record, record["before"]["items"]) if own.pending), None)
+    pod = next(
+        (member for member in _pods(record, record["before"]["items"]) if member.pending), None
+    )
     if pod is None:
         return None
     question = WhyQuestion(pod.key, with_fixes=True, all_fixes=True)
@@ -166,11 +173,11 @@ def fix_of(record: Raw) -> tuple[Pod, Fix] | None:
     fixes = [
         fix
         for fix in (found.items if found else ())
-        if all(own.command for own in fix.steps)
-        and any(own.target and own.target.name == "web" for own in fix.steps)
+        if all(step.command for step in fix.steps)
+        and any(step.target and step.target.name == "web" for step in fix.steps)
     ]
     fixes = (
-        [own for own in fixes if [step.command for step in own.steps] == record["commands"]]
+        [fix for fix in fixes if [step.command for step in fix.steps] == record["commands"]]
         if "commands" in record
         else fixes
     )
@@ -191,15 +198,15 @@ def patch_differences(record: Raw) -> Iterator[str]:
     expected = {}
     for pod in _pods(record, record["before"]["items"]):
         edits = [
-            own
-            for own in fix.edits
-            if isinstance(own, PodEdit) and (role(pod) == role(waiting) or not has_two)
+            pod_edit
+            for pod_edit in fix.edits
+            if isinstance(pod_edit, PodEdit) and (role(pod) == role(waiting) or not has_two)
         ]
         changed = pod
         for edit in edits:
             changed = edit.apply_to_pod(changed)
         expected[role(pod)] = _fields(changed, record)
-    pods = [own for own in _pods(record, record["after"]) if role(own) in expected]
+    pods = [member for member in _pods(record, record["after"]) if role(member) in expected]
     for pod in pods:
         if _fields(pod, record) != expected[role(pod)]:
             yield f"{pod.name} has {_fields(pod, record)}, and not {expected[role(pod)]}"

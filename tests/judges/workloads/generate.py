@@ -66,7 +66,7 @@ def _leader_worker_set(draw: Random, spec: Raw) -> Raw:
     group = {"size": size, "workerTemplate": spec["template"]}
     group |= _some(draw, 0.4, leaderTemplate=copy.deepcopy(spec["template"]))
     group |= _some(draw, 0.4, restartPolicy=draw.choice(("None", "RecreateGroupAfterStart")))
-    pairs = [own for own in _LIMITS if own != ("25%", "25%") or spec["replicas"] > 1]
+    pairs = [limit for limit in _LIMITS if limit != ("25%", "25%") or spec["replicas"] > 1]
     rolling = dict(zip(("maxSurge", "maxUnavailable"), draw.choice(pairs), strict=True))
     return {
         "replicas": spec["replicas"],
@@ -97,7 +97,9 @@ def _custom(draw: Random, kind: str, item: Raw, topology: str) -> Raw:
 def templates_of(spec: Raw) -> list[Raw]:
     group = spec.get("leaderWorkerTemplate", spec)
     return [
-        own for key, own in group.items() if key in ("template", "workerTemplate", "leaderTemplate")
+        template
+        for key, template in group.items()
+        if key in ("template", "workerTemplate", "leaderTemplate")
     ]
 
 
@@ -117,12 +119,12 @@ class _Rollout(Drawing):
         self.spec = spec = item["spec"]
         if group := spec.get("leaderWorkerTemplate"):  # the pods of a group share the room
             self.sizes[name] = max(self.sizes[name] // group["size"] // 50 * 50, 50)
-            for own in templates_of(spec):
-                own["spec"]["containers"][0]["resources"]["requests"]["cpu"] = (
+            for template in templates_of(spec):
+                template["spec"]["containers"][0]["resources"]["requests"]["cpu"] = (
                     f"{self.sizes[name]}m"
                 )
         strategy = spec.get("updateStrategy") or spec["rolloutStrategy"]
-        rolling = next((own for own in strategy.values() if isinstance(own, dict)), strategy)
+        rolling = next((part for part in strategy.values() if isinstance(part, dict)), strategy)
         rolling |= _some(draw, 0.15, partition=draw.randint(1, spec["replicas"]))
         rolling |= _some(draw, 0 if group else 0.03, paused=True)
         return item
@@ -130,7 +132,7 @@ class _Rollout(Drawing):
     def scenario(self) -> Scenario:
         """Leave out races between two controllers, which the load of a batch would decide."""
         scenario, is_alone = super().scenario(), len(self.kinds) == 1
-        first = [own for own in scenario.first if is_alone or own["kind"] != "ResourceQuota"]
+        first = [item for item in scenario.first if is_alone or item["kind"] != "ResourceQuota"]
         patches = list(map(self._for_groups, scenario.patches))
         return replace(scenario, first=first, patches=patches, also={})
 
@@ -194,8 +196,8 @@ def resource(operator: str, seed: str) -> Scenario:
     item["spec"]["template"]["spec"] = _pod_spec(draw)
     item = _custom(draw, kind, item, HOST)
     templates = templates_of(item["spec"])
-    for own in templates[1:]:
-        own["spec"] = _pod_spec(draw)
+    for template in templates[1:]:
+        template["spec"] = _pod_spec(draw)
     spec, fault = draw.choice(templates)["spec"], draw.randrange(7)
     wrong = {"nodeAffinity": {_REQUIRED: {"nodeSelectorTerms": [_node_term(ZONE, "c")]}}}
     if fault < 2:

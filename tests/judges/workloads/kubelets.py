@@ -113,9 +113,12 @@ def _news(pod: Raw) -> Raw:
         pod["spec"],
         pod["status"],
     )
-    met = {own["type"]: own["status"] == "True" for own in status.get("conditions", ())}
+    met = {
+        condition["type"]: condition["status"] == "True"
+        for condition in status.get("conditions", ())
+    }
     runs = pod["metadata"].get("annotations", {}).get(CRASH) != "true"
-    gates = all(met.get(own["conditionType"]) for own in spec.get("readinessGates", ()))
+    gates = all(met.get(gate["conditionType"]) for gate in spec.get("readinessGates", ()))
     wanted = {"Initialized": True, "ContainersReady": runs, "Ready": runs and gates}
     conditions = [
         {"type": kind, "status": str(value), "lastTransitionTime": now}
@@ -124,7 +127,9 @@ def _news(pod: Raw) -> Raw:
     ]
     news: Raw = {"conditions": conditions} if conditions else {}
     was = status.get("containerStatuses", ())
-    if [own["image"] for own in was] != [own["image"] for own in spec["containers"]]:
+    if [container["image"] for container in was] != [
+        container["image"] for container in spec["containers"]
+    ]:
         restarts = was[0]["restartCount"] + 1 if was else 0
         state = {"ready": runs, "restartCount": restarts, "state": {"running": {"startedAt": now}}}
         containers = [

@@ -87,9 +87,9 @@ class Recorder:
 
     def _items(self, item: Raw, case: str = "", query: str = "") -> Iterator[Raw]:
         listed = self._api.call("GET", _collection(item, case) + query)[1]
-        for own in listed["items"]:
-            own["metadata"].pop("managedFields", None)
-            yield {"apiVersion": listed["apiVersion"], "kind": item["kind"], **own}
+        for listed_item in listed["items"]:
+            listed_item["metadata"].pop("managedFields", None)
+            yield {"apiVersion": listed["apiVersion"], "kind": item["kind"], **listed_item}
 
     def _add_nodes(self, case: str, scenario: Scenario) -> None:
         self._create({"kind": "Namespace", "metadata": {"name": case}})
@@ -109,7 +109,7 @@ class Recorder:
             self._api.call("PATCH", f"/api/v1/nodes/{name}", {"spec": {"taints": taints}}, MERGE)
 
     def _dump(self, case: str, web: Raw) -> Raw:
-        items = [own for kind in _LISTED.split() for own in self._items({"kind": kind}, case)]
+        items = [item for kind in _LISTED.split() for item in self._items({"kind": kind}, case)]
         items += self._items({"kind": "Node"}, query=f"?labelSelector=case={case}")
         items += self._items({"kind": "Namespace"}, query=f"?fieldSelector=metadata.name={case}")
         items += (*self._items({"kind": "PriorityClass"}), *self._items(web, case))
@@ -133,7 +133,7 @@ class Recorder:
     def _prepare(self, cases: Mapping[str, Scenario], *, retries: bool = False) -> dict[str, Raw]:
         """Create the objects of each case one after the other, and begin its record."""
         steps = {
-            case: [_confined(own, case) for own in _in_case([*s.first, *s.late], case)]
+            case: [_confined(member, case) for member in _in_case([*s.first, *s.late], case)]
             for case, s in cases.items()
         }
         for case, scenario in cases.items():
@@ -144,7 +144,7 @@ class Recorder:
                     self._create(item, case)
             self._settle_or_drop(steps, _PAUSE_SECONDS)
         for _ in range(UP_SECONDS):  # on a new plane, the controllers may still be starting
-            if all(any(self._items({"kind": "Pod"}, own, _OF_WEB)) for own in steps):
+            if all(any(self._items({"kind": "Pod"}, name, _OF_WEB)) for name in steps):
                 break
             self._kubelets.settle(1)
         if retries:
@@ -152,7 +152,7 @@ class Recorder:
         self._settle_or_drop(steps, STILL_SECONDS)
         records = {}
         for case, items in steps.items():
-            web = next(own for own in items if own["metadata"]["name"] == "web")
+            web = next(candidate for candidate in items if candidate["metadata"]["name"] == "web")
             records[case] = {
                 "id": case,
                 "version": self._version,
@@ -171,7 +171,7 @@ class Recorder:
         They have no state to start from.
         """
         while restless := self._kubelets.settle(seconds, limit=60) & steps.keys():
-            case = max(restless, key=lambda own: len(self._kubelets.logs[own]))
+            case = max(restless, key=lambda name: len(self._kubelets.logs[name]))
             sys.stdout.write(f"{case} is not recorded: it never comes to rest before its change\n")
             self._remove(case, next(o for o in steps.pop(case) if o["metadata"]["name"] == "web"))
 
@@ -200,8 +200,8 @@ class Recorder:
             touch = {"metadata": {"annotations": {"retried": str(seen)}}}
             for case, record in records.items():
                 if any(self._items({"kind": "ResourceQuota"}, case)):
-                    for own in (record["manifest"], *self._items({"kind": "StatefulSet"}, case)):
-                        path = f"{_collection(own, case)}/{own['metadata']['name']}"
+                    for item in (record["manifest"], *self._items({"kind": "StatefulSet"}, case)):
+                        path = f"{_collection(item, case)}/{item['metadata']['name']}"
                         self._api.call("PATCH", path, touch, MERGE)
             self._kubelets.settle(_PAUSE_SECONDS)
             if seen == sum(map(len, self._kubelets.logs.values())):
@@ -214,7 +214,7 @@ class Recorder:
         for case, record in records.items():
             record["patch"] = _in_case(cases[case].patches, case)
             record |= {"assume": "new-revision-never-ready"} if cases[case].never_ready else {}
-        for step in range(max(len(own.patches) for own in cases.values())):
+        for step in range(max(len(result.patches) for result in cases.values())):
             for record in records.values():
                 for patch in record["patch"][step : step + 1]:
                     self._patch(record, patch)

@@ -132,12 +132,14 @@ ALL_POINTS = {
 
 
 def test_unmodelled_plugin_keeps_its_extension_points() -> None:
-    own = {"enabled": [{"name": "Own"}]}
+    plugins = {"enabled": [{"name": "Own"}]}
 
-    assert profile(score=own, permit=own).unknown == {"Own": {"score", "permit"}}
-    assert profile(multiPoint=own).unknown == {"Own": ALL_POINTS}
+    assert profile(score=plugins, permit=plugins).unknown == {"Own": {"score", "permit"}}
+    assert profile(multiPoint=plugins).unknown == {"Own": ALL_POINTS}
     assert profile(
-        multiPoint=own, filter={"disabled": [{"name": "Own"}]}, score={"disabled": [{"name": "*"}]}
+        multiPoint=plugins,
+        filter={"disabled": [{"name": "Own"}]},
+        score={"disabled": [{"name": "*"}]},
     ).unknown == {"Own": ALL_POINTS - {"filter", "score"}}
 
 
@@ -150,9 +152,9 @@ def test_custom_queue_sort_plugin_matters_only_in_simulations() -> None:
 
 
 def test_custom_bind_plugins_are_ignored() -> None:
-    own = {"enabled": [{"name": "Own"}]}
+    plugins = {"enabled": [{"name": "Own"}]}
 
-    assert profile(bind=own, postBind=own).unknown == {}
+    assert profile(bind=plugins, postBind=plugins).unknown == {}
 
 
 def test_post_filters_follow_the_profile() -> None:

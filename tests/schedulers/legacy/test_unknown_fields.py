@@ -95,8 +95,8 @@ def test_every_answer_names_the_ignored_fields() -> None:
 
 
 def test_rollout_names_the_ignored_fields() -> None:
-    own = stateful_set("web", "1", "n1", topologySpreadConstraints=SPREAD)
-    held = cluster(simulated_node("n1"), *own)
+    spread_set = stateful_set("web", "1", "n1", topologySpreadConstraints=SPREAD)
+    held = cluster(simulated_node("n1"), *spread_set)
     report = simulate_upgrade(held, [with_restart_annotation(workload_in(held, "web"))], SETUP)
 
     assert "kube-scheduler 1.11 ignores spec.topologySpreadConstraints" in report.assumptions

@@ -46,9 +46,9 @@ def gang(
             **({"nodeName": on} if on else {}),
             **pod_spec,
         }
-        own = f"{name}-worker-{number}"
+        pod_name = f"{name}-worker-{number}"
         labels = {"job": name}
         objects.append(
-            stored("Pod", own, spec, {"phase": phase}, annotations=annotations, labels=labels)
+            stored("Pod", pod_name, spec, {"phase": phase}, annotations=annotations, labels=labels)
         )
     return objects

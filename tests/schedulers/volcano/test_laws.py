@@ -62,9 +62,9 @@ def gangs(draw: Any, name: str, queues: list[str], free: dict[str, list[int]]) -
     more: Object = {"priority": draw(st.sampled_from([0, 0, 10]))}
     if not home and draw(st.sampled_from([False, False, True])):
         more["affinity"] = apart(name)
-    own, least = draw(st.sampled_from(queues)), draw(st.integers(1, size))
+    its_queue, least = draw(st.sampled_from(queues)), draw(st.integers(1, size))
     requests = [cpu if home else draw(st.sampled_from([cpu, cpu, 1])) for _ in range(size)]
-    return gang(name, *map(str, requests), on=home, queue=own, least=least, **more)
+    return gang(name, *map(str, requests), on=home, queue=its_queue, least=least, **more)
 
 
 def apart(job: str) -> Object:
@@ -155,9 +155,9 @@ def test_cache_does_not_change_the_decisions(objects: list[Object], shares: str)
 def _decided(session: Session) -> object:
     places = {key: (task.status, task.node) for key, task in session.tasks.items()}
     errors = {
-        uid: (own.text(), list(own.traces.items()))
+        uid: (error.text(), list(error.traces.items()))
         for errors in session.fit_errors.values()
-        for uid, own in errors.items()
+        for uid, error in errors.items()
     }
     evicted = [task.key for task, _, _ in session.evictions]
     return places, session.binds, evicted, session.ties, errors

@@ -68,7 +68,7 @@ def test_unknown_kind_is_kept_if_it_owns_something_or_has_a_condition(tmp_path: 
         item("rbac.authorization.k8s.io/v1", "Role", "shop/own", status={"phase": "Failed"}),
     )
 
-    names = [own.identity[2] for own in held.all(OtherObject).values()]
+    names = [other.identity[2] for other in held.all(OtherObject).values()]
     assert names == ["top", "owner", "warned", "unready", "stalled", "failed", "fine"]
     assert held.notes == ("skipped 2 objects that kschedx does not read: 1 Ledger, 1 Role",)
     assert saved(tmp_path).all(OtherObject) == held.all(OtherObject)
@@ -81,7 +81,7 @@ def test_warning_of_a_custom_kind_that_is_named_like_a_known_one_is_kept(tmp_pat
 
     held = read(tmp_path, pending("shop/p"), job, event(job, "Lost"))
 
-    assert [own.involved_object.name for own in held.all(Event).values()] == [
+    assert [stored.involved_object.name for stored in held.all(Event).values()] == [
         "Job.example.com/books"
     ]
 
@@ -197,9 +197,9 @@ def test_bundle_with_leases_and_cron_jobs_is_read(layout: str, tmp_path: Path) -
     place, *marks = layout.split()
     for mark in marks:
         write(tmp_path / mark)
-    for own in (pending("default/p"), LEASE, CRON_JOB, custom("Ledger", "default/books")):
-        group = own["apiVersion"].rpartition("/")[0] or "core"
-        write(tmp_path / place.format(f"{own['kind'].lower()}s", group), own)
+    for member in (pending("default/p"), LEASE, CRON_JOB, custom("Ledger", "default/books")):
+        group = member["apiVersion"].rpartition("/")[0] or "core"
+        write(tmp_path / place.format(f"{member['kind'].lower()}s", group), member)
 
     held = read_files([str(tmp_path)])
 
@@ -214,7 +214,7 @@ def test_nearby_objects_change_no_simulation_and_no_check(question: str, tmp_pat
     ledger = custom("Ledger", "default/books", status=with_condition("Ready", "False"))
     cluster = [node("n1"), node("n2"), *deployment("web", "1", "n1")]
     manifests = [
-        {**own, "metadata": {"name": own["metadata"]["name"]}} for own in (CRON_JOB, LEASE)
+        {**member, "metadata": {"name": member["metadata"]["name"]}} for member in (CRON_JOB, LEASE)
     ]
     words = question.replace("MANIFESTS", write(tmp_path / "new.json", *manifests)).split()
 

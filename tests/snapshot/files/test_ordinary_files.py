@@ -52,7 +52,10 @@ def test_manifests_in_fences_keep_their_lines():
 
     sources = parse_manifests(text).written.sources
 
-    assert {key: own.line for (_, key), own in sources.items()} == {"default/a": 3, "default/b": 10}
+    assert {key: source.line for (_, key), source in sources.items()} == {
+        "default/a": 3,
+        "default/b": 10,
+    }
 
 
 @pytest.mark.parametrize(

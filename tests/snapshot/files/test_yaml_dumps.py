@@ -32,7 +32,9 @@ def outcome(document: YamlDocument) -> tuple[str, int, list[tuple[int, int]]]:
 def assert_same(text: str) -> None:
     fast = parse_dump(text.encode())
     assert fast is not None
-    assert [outcome(fast)] == [outcome(own) for own in documents(text, "f", as_written=True)]
+    assert [outcome(fast)] == [
+        outcome(document) for document in documents(text, "f", as_written=True)
+    ]
 
 
 class _Dumper(yaml.SafeDumper):
@@ -59,7 +61,9 @@ values = st.recursive(
 
 @st.composite
 def dumps(draw: st.DrawFn) -> str:
-    items = [{"kind": "Pod", "spec": own} for own in draw(st.lists(values, min_size=1, max_size=3))]
+    items = [
+        {"kind": "Pod", "spec": spec} for spec in draw(st.lists(values, min_size=1, max_size=3))
+    ]
     width = draw(st.sampled_from((20, 80)))
     return HEAD + yaml.dump(items, Dumper=_Dumper, width=width, allow_unicode=True) + TAIL
 
@@ -83,7 +87,9 @@ def edited(text: str, data: st.DataObject) -> str:
 @given(dumps(), st.data())
 def test_an_edited_list_is_parsed_equally_or_not_at_all(text: str, data: st.DataObject) -> None:
     tries = (edited(text, data) for _ in range(8))  # most edits are left to the YAML parser
-    parsed = next((own for own in tries if parse_dump(own.encode()) is not None), "")
+    parsed = next(
+        (candidate for candidate in tries if parse_dump(candidate.encode()) is not None), ""
+    )
     assume(parsed)
     assert_same(parsed)
 

@@ -64,7 +64,7 @@ class ListingServer:
 
     def _discovery(self) -> Raw:
         groups: dict[str, Raw] = {"apps": {}}
-        for item in (own for own in self._items if "/" in own["apiVersion"]):
+        for item in (stored for stored in self._items if "/" in stored["apiVersion"]):
             groups.setdefault(item["apiVersion"].partition("/")[0], {})[item["kind"]] = {
                 "resource": plural_of(item),
                 "responseKind": {"kind": item["kind"]},
@@ -72,9 +72,13 @@ class ListingServer:
                 "shortNames": [plural_of(item)[:3]],
             }
         if not self._aggregated:
-            return {"groups": [{"name": own, "versions": [{"version": "v1"}]} for own in groups]}
+            return {
+                "groups": [{"name": group, "versions": [{"version": "v1"}]} for group in groups]
+            }
         versions = (
             (name, {"version": "v1", "resources": [*kinds.values()], "freshness": "Current"})
             for name, kinds in groups.items()
         )
-        return {"items": [{"metadata": {"name": n}, "versions": [own]} for n, own in versions]}
+        return {
+            "items": [{"metadata": {"name": n}, "versions": [version]} for n, version in versions]
+        }

@@ -44,17 +44,17 @@ def event_lists(server: ListingServer) -> list[str]:
         (start.partition("namespaces/")[2], rest.partition("Selector=")[2])
         for start, _, rest in parts
     )
-    return sorted(" ".join(own).strip() for own in lists)
+    return sorted(" ".join(words).strip() for words in lists)
 
 
 def owners_in(snapshot: Snapshot) -> list[str]:
-    return [own.name for own in snapshot.all(OtherObject).values()]
+    return [other.name for other in snapshot.all(OtherObject).values()]
 
 
 def test_question_needs_at_most_ten_requests_for_what_is_near() -> None:
     """The others are for the kinds that scheduling reads, and for the Pending pods' own Events."""
     owners = [custom(f"Kind{number}x", f"one/o{number}") for number in range(KINDS)]
-    one_namespace = [*owners, *(pending(f"one/p{n}", own) for n, own in enumerate(owners))]
+    one_namespace = [*owners, *(pending(f"one/p{n}", owner) for n, owner in enumerate(owners))]
     questions: Sequence[tuple[list[Raw], EventScope, int]] = [
         (troubled(), POD, 1),
         (troubled(), EventScope("team-3", "deploy/web3x"), 1),
@@ -115,7 +115,7 @@ def test_pods_that_the_scheduler_has_explained_cause_no_scan_of_all_events() -> 
 
     read(server, EventScope(None, "shop/one"))
 
-    assert [own for own in event_lists(server) if "Warning" in own] == [
+    assert [request for request in event_lists(server) if "Warning" in request] == [
         f"{namespace} type=Warning" for namespace in ("agents", "default", "shop")
     ]
 
@@ -189,7 +189,9 @@ def test_owners_are_read_up_to_the_top(target: str) -> None:
 
 
 def test_overview_names_the_kinds_of_owners_that_it_leaves_out_and_a_snapshot_has_them() -> None:
-    overview, whole = (read(ListingServer(troubled()), own) for own in (EventScope(), EVERYTHING))
+    overview, whole = (
+        read(ListingServer(troubled()), scope) for scope in (EventScope(), EVERYTHING)
+    )
 
     assert overview.notes[0].startswith(
         "not read, because there are too many kinds of owners: Kind"

@@ -14,7 +14,7 @@ CUTS = 15
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("record", RECORDS, ids=[own["id"] for own in RECORDS])
+@pytest.mark.parametrize("record", RECORDS, ids=[record["id"] for record in RECORDS])
 def test_cut_text_gets_a_true_answer(record):
     judged = list(cut_faults(record, "recorded", CUTS))
 

@@ -188,7 +188,7 @@ def test_described_workload_gets_no_simulated_fix():
 
 def test_budget_without_a_limit_is_no_pod():
     status = "".join(
-        f"    {own}:  0\n" for own in ("Allowed disruptions", "Current", "Desired", "Total")
+        f"    {label}:  0\n" for label in ("Allowed disruptions", "Current", "Desired", "Total")
     )
     budget = f"Name:       db\nNamespace:  shop\nSelector:   app=db\nStatus:\n{status}"
 

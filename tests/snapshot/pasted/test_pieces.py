@@ -150,7 +150,8 @@ CASES = {
         ("The pod requests 3 cpu.",),
     ),
     "a description in comments": Case(
-        "".join(f"# {own}\n" for own in (POD + rejects(CPU)).splitlines()), f"shop/web {CPU_SHORT}"
+        "".join(f"# {line}\n" for line in (POD + rejects(CPU)).splitlines()),
+        f"shop/web {CPU_SHORT}",
     ),
     "a message on the next line": Case(
         f"Warning  FailedScheduling  default-scheduler\n0/2 nodes are available: {CPU}.\n",
@@ -438,8 +439,10 @@ def test_pieces_get_their_answer(case, tmp_path):
 
     told = flat(f"{screen}{notes}")
     assert flat(screen).startswith(case.headline), screen
-    assert [own for own in case.has if own not in told] == [], screen
-    assert [own for own in (*case.never, "unnamed", "<unknown>") if own in told] == [], screen
+    assert [phrase for phrase in case.has if phrase not in told] == [], screen
+    assert [phrase for phrase in (*case.never, "unnamed", "<unknown>") if phrase in told] == [], (
+        screen
+    )
     assert form_faults(screen) == []
 
 

@@ -33,11 +33,13 @@ def redacted(tmp_path, items) -> list[dict]:
 
 def screens(tmp_path, items) -> list[str]:
     """Return what `why` says of the only Pending pod, before and after redaction."""
-    pods = (own for own in redacted(tmp_path, items) if own["kind"] == "Pod")
-    (name,) = (own["metadata"]["name"] for own in pods if not own["spec"].get("nodeName"))
+    pods = (item for item in redacted(tmp_path, items) if item["kind"] == "Pod")
+    (name,) = (
+        waiting["metadata"]["name"] for waiting in pods if not waiting["spec"].get("nodeName")
+    )
     answers = (
-        ask("why", own, "-f", str(tmp_path / file), "--complete", "--all-fixes")
-        for own, file in (("p", "original.json"), (name, "redacted.json"))
+        ask("why", target, "-f", str(tmp_path / file), "--complete", "--all-fixes")
+        for target, file in (("p", "original.json"), (name, "redacted.json"))
     )
     return [" ".join(answer.out.replace("#", "").split()) for answer in answers]
 
@@ -97,10 +99,10 @@ def test_expression_still_selects_a_public_label(tmp_path) -> None:
 def test_groups_of_a_leader_keep_their_numbers_and_lose_their_name(tmp_path, order) -> None:
     items = redacted(tmp_path, [node("n1", "40"), *groups("")[::order]])
 
-    pods = [own["metadata"] for own in items if own["kind"] == "Pod"]
+    pods = [item["metadata"] for item in items if item["kind"] == "Pod"]
     numbers = {
-        own["name"].split("-", 2)[2]: [own["labels"][key] for key in public_words.INDEX_LABELS]
-        for own in pods
+        entry["name"].split("-", 2)[2]: [entry["labels"][key] for key in public_words.INDEX_LABELS]
+        for entry in pods
     }
     assert (numbers["0"], numbers["1-2"]) == (["0", "0"], ["1", "2"])
     assert "web" not in json.dumps(items)
@@ -140,13 +142,13 @@ def texts_in(value, table: str) -> Iterator[tuple[str, str | tuple[str, str]]]:
         for name in value.__struct_fields__:
             yield from texts_in(getattr(value, name), f"{type(value).__name__}.{name}")
     elif isinstance(value, Mapping):
-        for key, own in value.items():
-            yield from (*texts_in(key, table), *texts_in(own, f"{table}[]"))
+        for key, part in value.items():
+            yield from (*texts_in(key, table), *texts_in(part, f"{table}[]"))
     elif isinstance(value, tuple) and list(map(type, value)) == [str, str]:
         yield table, value
     elif isinstance(value, tuple | list | set | frozenset):
-        for own in value:
-            yield from texts_in(own, table)
+        for part in value:
+            yield from texts_in(part, table)
 
 
 def label_tables() -> dict[str, set]:
@@ -171,18 +173,18 @@ def is_kept(text: str | tuple[str, str]) -> bool:
 
 def test_every_label_in_a_table_is_kept() -> None:
     """A label that fails here belongs in public_words.py, or with a reason in NOT_KEPT."""
-    lost = {name: [t for t in own if not is_kept(t)] for name, own in label_tables().items()}
+    lost = {name: [t for t in labels if not is_kept(t)] for name, labels in label_tables().items()}
 
-    assert {name: own for name, own in lost.items() if own and name not in NOT_KEPT} == {}
+    assert {name: labels for name, labels in lost.items() if labels and name not in NOT_KEPT} == {}
     assert [name for name in NOT_KEPT if not lost.get(name)] == []
 
 
 def test_label_of_every_set_with_a_fixed_name_is_kept() -> None:
-    places = [own for key in POD_RULES for own in places_of(TYPES[key]())]
+    places = [place for key in POD_RULES for place in places_of(TYPES[key]())]
     labels = {
-        (own.rules.part_label, pod_set(own, "", None).labels[own.rules.part_label])
-        for own in places
-        if own.field and own.rules.part_label
+        (place.rules.part_label, pod_set(place, "", None).labels[place.rules.part_label])
+        for place in places
+        if place.field and place.rules.part_label
     }
 
     assert ("ray.io/group", "headgroup") in labels

@@ -119,13 +119,13 @@ def affinity(draw: Draw) -> Drawn:
         give(group, spec)
     for each in pools:
         if draw.chance(0.3):
-            own = [
+            custom = [
                 requirement("team", "In", "a", "b"),
                 requirement("team", "Exists"),
                 requirement("disk", "In", "ssd"),
                 requirement("team", "NotIn", "a"),
             ]
-            template_of(each)["requirements"].append(draw.pick(own))
+            template_of(each)["requirements"].append(draw.pick(custom))
     args = IGNORE_PREFERENCES if draw.chance(0.1) else []
     return cluster(draw, types, pools, pods, most_nodes=3, args=args)
 
@@ -151,11 +151,11 @@ def want_choice(draw: Draw, requirements: list[Object]) -> None:
     family, category = f"{AWS}/instance-family", f"{AWS}/instance-category"
     key = draw.pick([TYPE, TYPE, family, category, ZONE])
     least = draw.pick([2, 2, 3, 4])
-    own = next((one for one in requirements if one["key"] == key), None)
-    if own is None:
+    stated = next((one for one in requirements if one["key"] == key), None)
+    if stated is None:
         requirements.append(requirement(key, "Exists") | {"minValues": least})
-    elif len(own["values"]) >= least:
-        own["minValues"] = least
+    elif len(stated["values"]) >= least:
+        stated["minValues"] = least
 
 
 def spread(draw: Draw) -> Drawn:

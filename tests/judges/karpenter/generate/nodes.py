@@ -96,7 +96,7 @@ def node_claim(bought: Machine, stage: str) -> Object:
         },
         "spec": {
             "nodeClassRef": template["nodeClassRef"],
-            "requirements": [requirement(key, "In", own) for key, own in bought.labels.items()],
+            "requirements": [requirement(key, "In", value) for key, value in bought.labels.items()],
             "expireAfter": "720h",
             **taints,
         },

@@ -170,7 +170,7 @@ class Cluster:
         )
         self.flavour(each, 0.9)
         if "owned" in self.topics:
-            self.objects += pods.own(draw, each)
+            self.objects += pods.give_owner(draw, each)
             if draw.chance(0.7):
                 each["spec"].pop("topologySpreadConstraints", None)
         if "victims" in self.topics:

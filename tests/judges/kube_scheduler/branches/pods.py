@@ -367,7 +367,7 @@ def choose_neighbours(draw: Draw, each: Object) -> None:
         affinity[kind] = rules
 
 
-def own(draw: Draw, each: Object) -> list[Object]:
+def give_owner(draw: Draw, each: Object) -> list[Object]:
     """What owns the pod, for the default constraints: its controller and Services."""
     namespace, its = each["metadata"]["namespace"], each["metadata"]["labels"]
     made: list[Object] = []

@@ -140,8 +140,8 @@ def _mig_node(world: World, node: str, gpus: int) -> None:
 
 
 def _consumed(capacity: dict[str, str], slices: range) -> Object:
-    own = {COUNTERS[name]: {"value": value} for name, value in capacity.items()}
-    return {**own, **{f"memory-slice-{i}": {"value": "1"} for i in slices}}
+    counters = {COUNTERS[name]: {"value": value} for name, value in capacity.items()}
+    return {**counters, **{f"memory-slice-{i}": {"value": "1"} for i in slices}}
 
 
 def _part(
@@ -158,8 +158,8 @@ def _part(
 def _partitions(gpu: str, common: Object, counter_set: str) -> list[Object]:
     devices = []
     for profile, (number, starts, width, engines, memory) in MIG.items():
-        own = {key: str(value) for key, value in zip(ENGINES, engines, strict=True)}
-        capacity = {**own, "encoders": "0", "memory": f"{memory}Mi"}
+        engine_counts = {key: str(value) for key, value in zip(ENGINES, engines, strict=True)}
+        capacity = {**engine_counts, "encoders": "0", "memory": f"{memory}Mi"}
         attributes = {
             **{key: value for key, value in common.items() if key != "uuid"},
             "type": text("mig"),

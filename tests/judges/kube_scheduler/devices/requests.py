@@ -171,8 +171,8 @@ def constraints(draw: Draw) -> list[Object]:
 
 def _rule(draw: Draw, requests: list[str], *, distinct: bool) -> Object:
     kind = draw.pick(["matchAttribute", "distinctAttribute"]) if distinct else "matchAttribute"
-    own = [f"{GPU}/{name}" for name in ("numa", "numa", "healthy", "model", "nothing")]
-    rule: Object = {kind: draw.pick([ROOT, ROOT, ROOT, *own])}
+    attributes = [f"{GPU}/{name}" for name in ("numa", "numa", "healthy", "model", "nothing")]
+    rule: Object = {kind: draw.pick([ROOT, ROOT, ROOT, *attributes])}
     if draw.chance(0.5):
         rule["requests"] = draw.sample(requests, draw.whole(1, len(requests)))
     return rule

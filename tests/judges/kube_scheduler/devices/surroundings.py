@@ -73,13 +73,13 @@ def _equip(world: World, node: Object) -> None:
 
 def _ask_for_resources(draw: Draw, target: Object) -> None:
     implicit = "deviceclass.resource.kubernetes.io/"
-    own = "example.com/gpu"
-    names = [own, own, f"{implicit}gpu", f"{implicit}nic", "example.com/other"]
+    gpu = "example.com/gpu"
+    names = [gpu, gpu, f"{implicit}gpu", f"{implicit}nic", "example.com/other"]
     spec = target["spec"]
     for container in [*spec["containers"], *spec.get("initContainers", [])]:
         if container["name"] != "c0" and draw.chance(0.4):
             continue
-        name = draw.pick(names) if draw.chance(0.9) else own
+        name = draw.pick(names) if draw.chance(0.9) else gpu
         many = draw.pick(["1", "1", "2", "3"])
         resources = container.setdefault("resources", {})
         resources.setdefault("limits", {})[name] = many
