@@ -175,7 +175,7 @@ def check(
         bool,
         cluster_option(
             "--no-cluster",
-            help="Read no cluster. Assume one with room and with all that the manifests ask for, "
+            help="Read no cluster: assume one with room and with all that the manifests ask for, "
             "and report what fails even there.",
         ),
     ] = False,
@@ -186,7 +186,7 @@ def check(
             metavar="N",
             min=1,
             max=1000,
-            help=f"With --no-cluster: the number of nodes. Default: {_NODES}.",
+            help=f"With --no-cluster: the number of nodes, up to 1000. Default: {_NODES}.",
             show_default=False,
         ),
     ] = None,

@@ -93,38 +93,52 @@ def kschedx(
 
     kschedx replays the scheduler on a live cluster or on a snapshot file. It never changes the
     cluster.
+
+    Examples:
+      kschedx why -f example:volumes  # a bundled example; needs no cluster
+      kschedx why                     # all Pending pods of your cluster
+      kschedx why prod/api-7
+      kschedx simulate-upgrade sts/db -n prod
+      kschedx check manifests/
     """
     if context.invoked_subcommand is None:
         typer.echo(context.get_help())
 
 
-def _help(command: Callable[..., int | None]) -> str:
+def _help(command: Callable[..., int | None], program: str) -> str:
     """Return a command's docstring as its help text.
 
-    The examples in it are marked so that typer does not wrap their lines.
+    The examples in it call `program`, and are marked so that typer does not wrap their lines.
     """
-    return inspect.cleandoc(command.__doc__ or "").replace("Examples:\n", "\b\nExamples:\n")
+    text, title, examples = inspect.cleandoc(command.__doc__ or "").partition("Examples:\n")
+    return f"{text}\b\n{title}{examples.replace('kschedx ', f'{program} ')}"
 
 
-def group_for(arguments: Sequence[str]) -> Any:
+def group_for(arguments: Sequence[str], program: str = "kschedx") -> Any:
     """Return the program with the subcommand that the first argument names, or else with all."""
     if protocol := os.environ.get(COMPLETE_VARIABLE):
         variable = "COMP_WORDS" if protocol == "complete_bash" else "_TYPER_COMPLETE_ARGS"
         arguments = os.environ.get(variable, "").split()[1:]
     called = tuple(name for name in COMMANDS if name in arguments[:1]) or COMMANDS
-    return _group(app, called, only_listed=list(arguments) in ([], ["-h"], ["--help"]))
+    return _group(app, called, program, only_listed=list(arguments) in ([], ["-h"], ["--help"]))
 
 
 @cache
-def _group(app: typer.Typer, called: tuple[str, ...], *, only_listed: bool) -> Any:
+def _group(app: typer.Typer, called: tuple[str, ...], program: str, *, only_listed: bool) -> Any:
     kept = [command for command in app.registered_commands if command.name not in COMMANDS]
     app.registered_commands = kept  # without those of the last call in this process
     for name in called:
         function = name.replace("-", "_")
         command = getattr(import_module(f"kschedx.cli.{function}"), function)
-        add = app.command(name, help=_help(command), cls=Subcommand)
+        add = app.command(name, help=_help(command, program), cls=Subcommand)
         add((lambda: None) if only_listed else command)  # typer is slow to set up options
-    return typer.main.get_command(app)
+    group = typer.main.get_command(app)
+    group.help = _help(kschedx, program)
+    group.epilog = (
+        f"{program} COMMAND -h shows examples and the everyday options, and --help shows all "
+        "options."
+    )
+    return group
 
 
 def run_and_exit() -> NoReturn:
@@ -184,7 +198,7 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
 
 
 def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, Any]) -> int:
-    command = group_for(arguments)
+    command = group_for(arguments, program)
     if COMPLETE_VARIABLE in os.environ:
         typer.completion.get_completion_inspect_parameters()  # makes typer's protocols known
         command.main(arguments, prog_name="kschedx", complete_var=COMPLETE_VARIABLE)

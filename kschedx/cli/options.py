@@ -97,8 +97,8 @@ FixNumber = Annotated[
     typer.Option(
         "--fix",
         metavar="N",
-        help="Show only fix N, with all of its commands, ready to paste; with -o yaml, as "
-        "patches for a kustomization.",
+        help="Show only fix N, with all of its commands. They are ready to paste; with -o yaml, "
+        "they are patches for a kustomization.",
         min=1,
     ),
 ]
@@ -133,10 +133,10 @@ class Sources(NamedTuple):
             "--filename",
             "-f",
             metavar="PATH",
-            help="Read the cluster from a file, folder or archive: a kschedx snapshot, the output "
-            "of kubectl get -o json or yaml, or a support bundle. Use - for standard input and "
-            "example:NAME for a bundled example. Repeatable; later files replace objects of "
-            "earlier ones.",
+            help="Read the cluster from a file, folder or archive. It can be a kschedx snapshot, "
+            "the output of kubectl get -o json or yaml, or a support bundle. Use - for standard "
+            "input and example:NAME for a bundled example. Repeatable; later files replace objects "
+            "of earlier ones.",
             autocompletion=complete_file,
         ),
     ] = None

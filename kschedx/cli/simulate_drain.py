@@ -49,7 +49,9 @@ def simulate_drain(
     *,
     selector: Annotated[
         str | None,
-        _drain_option("--selector", "-l", metavar="SELECTOR", help="Drain the nodes with labels."),
+        _drain_option(
+            "--selector", "-l", metavar="SELECTOR", help="Drain the nodes with these labels."
+        ),
     ] = None,
     ignore_daemonsets: Annotated[
         bool, _drain_option("--ignore-daemonsets", help="Leave pods of DaemonSets where they are.")
@@ -121,7 +123,7 @@ def simulate_drain(
     code 1 if a node cannot be drained.
 
     Examples:
-      kschedx simulate-drain worker-1 --ignore-daemonsets --delete-emptydir-data
+      kschedx simulate-drain n1 --ignore-daemonsets --delete-emptydir-data
       kschedx simulate-drain -l pool=workers --timeout=10m -f cluster.json
     """
     if bool(nodes) == bool(selector):  # an empty selector would be every node

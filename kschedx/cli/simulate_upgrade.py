@@ -212,10 +212,10 @@ def simulate_upgrade(
 
     Examples:
       kschedx simulate-upgrade sts/db
-      kschedx simulate-upgrade deploy/web --image web=web:2 --requests web:cpu=2
+      kschedx simulate-upgrade deploy/web --image web=web:2
       kschedx simulate-upgrade cluster/pg --requests cpu=4
-      kschedx simulate-upgrade --to new.yaml --base old.yaml -f cluster.json
-      kschedx simulate-upgrade --all -n prod
+      kschedx simulate-upgrade --to new.yaml --base old.yaml
+      kschedx simulate-upgrade --all -n prod -f cluster.json
       kschedx simulate-upgrade --nodes pool=workers --like gke
     """
     no_fixes, no_new_pods = no_fixes or no_remedies, no_new_pods or no_arrivals

@@ -1,16 +1,39 @@
 """The class of all subcommands: how they take their options, and the layout of their help."""
 
 import enum
+from copy import copy
 from functools import cache
-from typing import Any, get_args, get_type_hints
+from typing import Any, Final, get_args, get_type_hints
 
 from typer.core import TyperCommand
 
+from kschedx.cli.command_line import ARGUMENTS
+
+_COMMON: Final = ("--filename", "--context", "--namespace", "--output", "--details", "--fix")
+EVERYDAY_OPTIONS: Final = {
+    "why": ("--selector", "--node", "--with", "--exit-code"),
+    "preempt": ("--priority-class", "--exit-code"),
+    "score": ("--top",),
+    "simulate-upgrade": ("--image", "--requests", "--to", "--all", "--nodes"),
+    "simulate-drain": ("--selector", "--ignore-daemonsets", "--delete-emptydir-data", "--force"),
+    "check": ("--base", "--no-cluster", "--fail-on"),
+    "snapshot": ("--redact",),
+    "watch": ("--interval", "--port", "--address"),
+}
+"""The options that `-h` shows for each command, besides those of `_COMMON` that it has."""
+_HELP_OPTIONS: Final = (
+    ("-h", "Show the examples and the everyday options."),
+    ("--help", "Show all options."),
+)
+_MAX_NAME_WIDTH: Final = 23
+"""Maximum width of an option's name that has its description on the same line."""
+
+_Sections = dict[str, list[tuple[str, str]]]
 _type_hints = cache(get_type_hints)
 
 
 class Subcommand(TyperCommand):
-    """A command whose help lists the options in sections, one for each rich_help_panel."""
+    """A command with a short help for `-h`, and a full one for `--help`."""
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Take a command line of texts, flags and valid choices as typer's parser has split it.
@@ -33,20 +56,60 @@ class Subcommand(TyperCommand):
         return []
 
     def collect_usage_pieces(self, ctx: Any) -> list[str]:
-        return [piece.strip("{}") for piece in super().collect_usage_pieces(ctx)]
+        pieces = (piece for param in self._visible() for piece in param.get_usage_pieces(ctx))
+        return ["[OPTIONS]", *(piece.strip("{}") for piece in pieces)]
 
     def format_options(self, ctx: Any, formatter: Any) -> None:
-        sections: dict[str, list[tuple[str, str]]] = {}
-        for param in self.get_params(ctx):
-            name, text = param.get_help_record(ctx) or ("", "")
-            if param.param_type_name == "argument":
-                sections.setdefault("Arguments", []).append((name.partition(" <")[0], text))
-            elif name:
-                section = getattr(param, "rich_help_panel", None) or "Options"
-                sections.setdefault(section, []).append((name, text))
-        for name, records in sections.items():
-            with formatter.section(name):
-                formatter.write_dl(records)
+        if "--help" in ARGUMENTS.get():
+            _write_sections(formatter, self._all_options(ctx))
+            return
+        _write_sections(formatter, self._everyday_options(ctx))
+        formatter.write_paragraph()
+        formatter.write_text(f"{ctx.command_path} --help shows all options.")
+
+    def _visible(self) -> list[Any]:
+        return [param for param in self.params if not getattr(param, "hidden", False)]
+
+    def _all_options(self, ctx: Any) -> _Sections:
+        """Return the arguments, and the options in one section for each rich_help_panel."""
+        sections: _Sections = {}
+        for param in self._visible():
+            title = param.rich_help_panel or _title(param)
+            sections.setdefault(title, []).append(_help_row(param, param.help, ctx))
+        sections.setdefault("Options", []).extend(_HELP_OPTIONS)
+        return sections
+
+    def _everyday_options(self, ctx: Any) -> _Sections:
+        """Return the arguments and the everyday options, each with its first sentence."""
+        everyday = {*_COMMON, *EVERYDAY_OPTIONS.get(self.name or "", ())}
+        sections: _Sections = {}
+        for param in self._visible():
+            if param.param_type_name == "argument" or everyday.intersection(param.opts):
+                sentence = param.help.partition(". ")[0].removesuffix(".")
+                row = _help_row(param, f"{sentence}.", ctx)
+                sections.setdefault(_title(param), []).append(row)
+        return sections
+
+
+def _title(param: Any) -> str:
+    return "Arguments" if param.param_type_name == "argument" else "Options"
+
+
+def _help_row(param: Any, text: str, ctx: Any) -> tuple[str, str]:
+    """Return the name of an argument or option, and `text` followed by the option's default."""
+    if param.param_type_name == "argument":
+        return param.metavar, text
+    shown = copy(param)
+    shown.help = text
+    shown.min = shown.max = None  # typer would print the range, as in [x>=1]
+    name, description = shown.get_help_record(ctx)
+    return name, description
+
+
+def _write_sections(formatter: Any, sections: _Sections) -> None:
+    for title, rows in sections.items():
+        with formatter.section(title):
+            formatter.write_dl(rows, col_max=_MAX_NAME_WIDTH)
 
 
 def _plain(value: object, annotation: Any) -> object:

@@ -38,11 +38,11 @@ def why(
         str | None,
         typer.Argument(
             metavar="POD | KIND/NAME",
-            help="A pod, as NAME or NAMESPACE/NAME, or a workload such as deploy/web, sts/db, "
-            "ds/agent or cronjob/backup, or any resource that owns pods, such as cluster/pg; also "
-            "pvc/data, node/n1, pdb/web or ns/shop; for Volcano also vcjob/train, pg/train or "
-            "queue/research; for Kueue also jobset/x, rayjob/x or workload/x. "
-            "Default: all Pending pods.",
+            help="A pod, as NAME or NAMESPACE/NAME, or a workload; by default, all Pending pods. "
+            "A workload is deploy/web, sts/db, ds/agent, cronjob/backup, or any resource that owns "
+            "pods, such as cluster/pg. You can also name pvc/data, node/n1, pdb/web or ns/shop; "
+            "for Volcano vcjob/train, pg/train or queue/research; for Kueue jobset/x, rayjob/x or "
+            "workload/x. KIND NAME works too, as in kubectl.",
             autocompletion=complete_target,
             show_default=False,
         ),
