@@ -1,9 +1,10 @@
 """Shell completion for the kubectl plugin `kubectl schedx`."""
 
+import io
 import os
+import shlex
 import sys
-
-import typer
+from contextlib import redirect_stdout, suppress
 
 from kschedx.cli.main import COMPLETE_VARIABLE, run
 
@@ -17,8 +18,11 @@ def kubectl_complete() -> None:
     """
     os.environ[COMPLETE_VARIABLE] = "complete_fish"
     os.environ["_TYPER_COMPLETE_FISH_ACTION"] = "get-args"
-    os.environ["_TYPER_COMPLETE_ARGS"] = " ".join(["kschedx", *sys.argv[1:]])
-    try:
-        run(sys.argv[1:])
-    finally:
-        typer.echo(":4")  # do not offer file names
+    os.environ["_TYPER_COMPLETE_ARGS"] = shlex.join(["kschedx", *sys.argv[1:]])
+    with redirect_stdout(io.StringIO()) as printed, suppress(SystemExit):
+        run([])
+    offered = printed.getvalue().strip()
+    # The last line is a directive: 4 offers no file names, and 0 lets the shell offer them.
+    output = f"{offered}\n:4\n" if offered else ":0\n"
+    with suppress(BrokenPipeError):
+        os.write(1, os.fsencode(output))

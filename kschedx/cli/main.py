@@ -19,6 +19,7 @@ from typing import Annotated, Any, Final, Literal, NoReturn
 
 import typer
 import typer.completion
+from typer.core import TyperGroup
 
 from kschedx import __version__
 from kschedx.api.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, KschedxError
@@ -32,6 +33,15 @@ from kschedx.cli.subcommand import Subcommand
 EXIT_INTERRUPTED: Final = 130
 EXIT_PIPE_CLOSED: Final = 141
 COMPLETE_VARIABLE: Final = "_KSCHEDX_COMPLETE"
+_COMPLETED_GLOBAL_OPTIONS: Final = (
+    "-n",
+    "--namespace",
+    "-f",
+    "--filename",
+    "--context",
+    "--kubeconfig",
+)
+"""The options whose value is completed even before the subcommand."""
 
 COMMANDS: Final = (
     "why",
@@ -116,9 +126,6 @@ def _help(command: Callable[..., int | None], program: str) -> str:
 
 def group_for(arguments: Sequence[str], program: str = "kschedx") -> Any:
     """Return the program with the subcommand that the first argument names, or else with all."""
-    if protocol := os.environ.get(COMPLETE_VARIABLE):
-        variable = "COMP_WORDS" if protocol == "complete_bash" else "_TYPER_COMPLETE_ARGS"
-        arguments = os.environ.get(variable, "").split()[1:]
     called = tuple(name for name in COMMANDS if name in arguments[:1]) or COMMANDS
     return _group(app, called, program, only_listed=list(arguments) in ([], ["-h"], ["--help"]))
 
@@ -139,6 +146,20 @@ def _group(app: typer.Typer, called: tuple[str, ...], program: str, *, only_list
         "options."
     )
     return group
+
+
+class _Completion(TyperGroup):
+    """The program during shell completion, which typer gives the words before the cursor."""
+
+    def make_context(
+        self, info_name: str | None, args: list[str], parent: Any = None, **extra: Any
+    ) -> Any:
+        """Parse the words as `run` does, so that global options may precede the subcommand."""
+        words = normalize_arguments(args, COMMANDS)
+        if words and words[0] not in COMMANDS and words[-1] in _COMPLETED_GLOBAL_OPTIONS:
+            words.insert(0, "why")  # only subcommands have these options
+        group = group_for([word for word in words[:1] if word in COMMANDS])
+        return group.make_context(info_name, words, parent, **extra)
 
 
 def run_and_exit() -> NoReturn:
@@ -198,10 +219,10 @@ def run(arguments: Sequence[str], program: str = "kschedx") -> int:
 
 
 def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, Any]) -> int:
-    command = group_for(arguments, program)
-    if COMPLETE_VARIABLE in os.environ:
+    if os.environ.get(COMPLETE_VARIABLE):
         typer.completion.get_completion_inspect_parameters()  # makes typer's protocols known
-        command.main(arguments, prog_name="kschedx", complete_var=COMPLETE_VARIABLE)
+        _Completion().main([], prog_name="kschedx", complete_var=COMPLETE_VARIABLE)
+    command = group_for(arguments, program)
     words = list(arguments)
     if words and words[0] in COMMANDS:  # for the group's own options, typer would load pydantic
         name = words.pop(0)
@@ -219,7 +240,7 @@ def _invoke(program: str, arguments: Sequence[str], context_object: dict[str, An
 
 
 def _pipe_closed() -> int:
-    # The caller may write or flush once more, as kubectl's completion does. That must not fail.
+    # The output is flushed once more at exit. That must not fail.
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
     return EXIT_PIPE_CLOSED
 

@@ -1,12 +1,14 @@
 """Shell completion: names from the snapshot that the command line names."""
 
 import json
+import shutil
 import sys
 import time
 from pathlib import Path
 
 import pytest
 
+import kschedx
 from kschedx.cli import completion
 from kschedx.cli.completion import complete_file
 from kschedx.cli.kubectl_plugin import kubectl_complete
@@ -35,6 +37,10 @@ OFFERED = {
     ),
     "namespaces": (f"why {EXAMPLE} -n k", ["kube-system"]),
     "examples": ("why -f example:pe", ["example:pending"]),
+    "after global options": (f"-n prod {EXAMPLE} why ", ["api-7"]),
+    "after a global switch": (f"-v --namespace=prod why {EXAMPLE} ", ["api-7"]),
+    "after kubectl's spelling of an option": (f"why -n=prod -v=6 {EXAMPLE} ", ["api-7"]),
+    "a namespace before the subcommand": (f"{EXAMPLE} -n k", ["kube-system"]),
     "a file that is not there": ("why -f /no/such/file.json prod/", []),
 }
 
@@ -120,17 +126,37 @@ def test_completion_for_bash_ignores_the_words_of_another_shell(
     assert capsys.readouterr().out == "--no-fixes\n"
 
 
-def test_kubectl_plugin_completion_prints_names_and_a_directive(
+def test_completion_offers_subcommands_after_global_options(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    words = ["kubectl_complete-schedx", "why", "-f", "example:pending", "prod/a"]
-    monkeypatch.setattr(sys, "argv", words)
+    assert offered("-n shop pre", capsys, monkeypatch)[0] == "preempt"
+
+
+@pytest.mark.parametrize(
+    ("words", "expected"),
+    [
+        (["why", "-f", "example:pending", "prod/a"], "prod/api-7\n:4\n"),
+        (["why", "-f", "my cluster's.yaml", "prod/a"], "prod/api-7\n:4\n"),
+        (["-n", "prod", "why", "-f", "my cluster's.yaml", ""], "api-7\n:4\n"),
+        (["why", "-f", "my cl"], ":0\n"),
+    ],
+)
+def test_kubectl_plugin_completion_prints_names_and_a_directive(
+    words: list[str],
+    expected: str,
+    tmp_path: Path,
+    capfd: pytest.CaptureFixture[str],
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    example = Path(kschedx.__file__).parent / "examples" / "pending.yaml"
+    shutil.copy(example, tmp_path / "my cluster's.yaml")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(sys, "argv", ["kubectl_complete-schedx", *words])
     for name in (COMPLETE_VARIABLE, "_TYPER_COMPLETE_FISH_ACTION", "_TYPER_COMPLETE_ARGS"):
         monkeypatch.setenv(name, "")  # put back afterwards
 
-    with pytest.raises(SystemExit):
-        kubectl_complete()
-    assert capsys.readouterr().out == "prod/api-7\n:4\n"
+    kubectl_complete()
+    assert capfd.readouterr().out == expected
 
 
 @pytest.mark.parametrize(

@@ -64,6 +64,14 @@ TYPED = {
         "why --kubeconfig config --context ",
         ["why", "--kubeconfig", "config", "--context", "web"],
     ),
+    "after global options": (
+        "-n web -f 'my web.json' why w",
+        ["-n", "web", "-f", "my web.json", "why", "web"],
+    ),
+    "a context before the subcommand": (
+        "--kubeconfig config --context ",
+        ["--kubeconfig", "config", "--context", "web"],
+    ),
     "a file": ("why -f we", ["why", "-f", "web.json"]),
     "a hostile file, alone": ("why -f lone", ["why", "-f", "lone$(touch OWNED) 'x'"]),
     "an example": ("why -f example:pe", ["why", "-f", "example:pending"]),
@@ -87,7 +95,8 @@ def folder(tmp_path: Path) -> Path:
             kind["metadata"]["namespace"] = "web"
             items.append(kind)
     snapshot = {"apiVersion": "v1", "kind": "List", "items": items}
-    (tmp_path / "web.json").write_text(json.dumps(snapshot))
+    for file in ("web.json", "my web.json"):
+        (tmp_path / file).write_text(json.dumps(snapshot))
     contexts = [{"name": name, "context": {"cluster": "c"}} for name in names]
     (tmp_path / "config").write_text(json.dumps({"contexts": contexts}))
     for text in HOSTILE:
