@@ -18,7 +18,7 @@ import pytest
 
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.main import run
-from kschedx.render.html.lanes import _natural_sort_key
+from kschedx.render.html.lanes import Period, PeriodCollector, _natural_sort_key, lanes
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.report import render_html
 from tests.builders import node, pod, setup, snapshot
@@ -118,7 +118,48 @@ def test_page_has_details_that_the_text_output_lacks() -> None:
 
     assert "this workload: 2 cpu" in pod
     assert "old-1 old-2 old-3✕ node has disktype=hdd" in pod
-    assert "db-2: never ends" in rollout
+    assert "db-2: stays Pending" in rollout
+
+
+def test_timeline_says_that_it_is_not_to_scale() -> None:
+    assert "Time is not to scale." in Parsed(printed(COMMANDS["a drain"], "html")).text
+
+
+@pytest.mark.parametrize(
+    ("state", "label"),
+    [
+        ("pending", "web: stays Pending"),
+        ("starting", "web: never becomes Ready"),
+        ("stopping", "web: stays on the node"),
+    ],
+)
+def test_label_of_a_stuck_pod_says_what_it_is_stuck_in(state: str, label: str) -> None:
+    pods = PeriodCollector(0)
+    pods.enter("shop/web", Period("n1", ("shop/web",), state, 0))
+
+    assert label in Parsed(lanes(pods.periods(["shop/web"]), str)).text
+
+
+def test_adjacent_bars_of_a_pod_share_one_label() -> None:
+    spells = [
+        Period("n1", ("shop/report",), "other", 0, 1),
+        Period("n1", ("shop/report",), "stopping", 1, 30),
+        Period("n1", ("shop/web",), "starting", 30),
+    ]
+
+    drawn = lanes(spells, str, legend=False)
+
+    assert re.findall(r"<span>(.*?)</span>", drawn) == ["report", "web"]
+    assert drawn.count("<rect") == 3
+
+
+def test_page_speaks_of_an_old_template_only_if_the_template_changes() -> None:
+    restart = printed(COMMANDS["a rollout"], "html")
+    update = printed(f"{COMMANDS['a rollout']} --image db:2", "html")
+
+    assert "undoing the restart does not help" in restart
+    assert "old template" not in restart
+    assert "restoring the old template does not help" in update
 
 
 def test_text_is_escaped_and_markup_is_not() -> None:

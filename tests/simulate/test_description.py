@@ -71,7 +71,7 @@ def test_undoing_a_daemon_set_needs_no_deletion_by_hand() -> None:
 
     assert report.worst.undo is not None
     assert report.worst.undo.message == (
-        "restoring the old template does not help: web-aaaad stays Pending, 0 of 1 node: "
+        "undoing the restart does not help: web-aaaad stays Pending, 0 of 1 node: "
         "1 insufficient cpu"
     )
 

@@ -1,6 +1,7 @@
 """Draws the timeline of a simulation: each node is a strip, or lane, with its pods as bars."""
 
 from collections.abc import Callable, Collection, Iterable, Sequence
+from itertools import pairwise
 from math import log2
 from typing import Final
 
@@ -35,6 +36,8 @@ class Period(Record):
     """None if the period lasts until the pod changes state, or forever if it never does."""
     text: str = ""
     """The report's description of what happened."""
+    is_stuck: bool = False
+    """Whether the pods never leave this state, although they should."""
 
 
 class PeriodCollector:
@@ -64,11 +67,8 @@ class PeriodCollector:
             self.enter(pod, Period(node, (pod,), "running", self.begin))
 
     def periods(self, stuck: Collection[str]) -> list[Period]:
-        """Return all periods. The last period of each pod in `stuck` gets the state "stuck"."""
-        last = (
-            replace(spell, state="stuck") if pod in stuck else spell
-            for pod, spell in self._now.items()
-        )
+        """Return all periods. The last period of each pod in `stuck` is marked as stuck."""
+        last = (replace(spell, is_stuck=pod in stuck) for pod, spell in self._now.items())
         return [*self._ended, *last]
 
 
@@ -92,7 +92,7 @@ def lanes(
     left = len(shown) - len(drawn)
     return tag(
         "figure",
-        tag("figcaption", "Pods on their nodes over time", class_="unseen"),
+        tag("figcaption", "Pods on their nodes. Time is not to scale.", class_="quiet"),
         _legend() if legend else "",
         tag("div", _axis(moments, scale, clock), *drawn, class_="lanes"),
         remainder(left, "node"),
@@ -105,8 +105,14 @@ _STATES: Final = {
     "starting": "starting",
     "pending": "Pending",
     "other": "another workload",
-    "stuck": "never ends",
+    "stuck": "stuck",
 }
+_STUCK_IN: Final = {
+    "pending": "stays Pending",
+    "starting": "never becomes Ready",
+    "stopping": "stays on the node",
+}
+"""What it means to be stuck in a state."""
 
 
 class _Scale:
@@ -127,7 +133,7 @@ def _merge_periods(spells: Iterable[Period]) -> list[Period]:
     """Merge periods with the same node, state, start and end, so that their pods share a bar."""
     alike: dict[tuple[object, ...], list[Period]] = {}
     for spell in spells:
-        key = spell.lane, spell.state, spell.start, spell.end
+        key = spell.lane, spell.state, spell.is_stuck, spell.start, spell.end
         alike.setdefault(key, []).append(spell)
     return [
         replace(
@@ -151,33 +157,56 @@ def _lane(name: str, spells: Sequence[Period], scale: _Scale) -> Markup:
             next((row for row in free if row[-1].pods == spell.pods), free[0]).append(spell)
         else:
             rows.append([spell])
-    bars = [
-        _bar(spell, number, scale) for number, row in enumerate(rows[:_MAX_BARS]) for spell in row
+    drawn = [
+        _row(row, number * (_BAR + _GAP), scale) for number, row in enumerate(rows[:_MAX_BARS])
     ]
     height = min(len(rows), _MAX_BARS) * (_BAR + _GAP)
     more = sum(len(row) for row in rows[_MAX_BARS:])
     return concatenate(
         (
             tag("p", name or "no node", tag("small", f" and {more} more") if more else ""),
-            tag("svg", *bars, width="100%", height=height, aria_hidden="true"),
+            tag("svg", *drawn, width="100%", height=height, aria_hidden="true"),
         )
     )
 
 
-def _bar(spell: Period, row: int, scale: _Scale) -> Markup:
-    start, end = scale(spell.start), scale(spell.end)
-    names = join_names([pod.rpartition("/")[2] for pod in spell.pods])
-    label = f"{names}: {_STATES[spell.state]}" if spell.state == "stuck" else names
+def _row(spells: Sequence[Period], y: int, scale: _Scale) -> Markup:
+    """Draw a row of bars. Adjacent bars of the same pods share a label, which gives it room."""
+    labelled = [spells[0]]
+    for before, spell in pairwise(spells):
+        if spell.is_stuck or (before.pods, before.end) != (spell.pods, spell.start):
+            labelled.append(spell)
+    ends = [*(spell.start for spell in labelled[1:]), None]
+    bars = (_bar(spell, y, scale) for spell in spells)
+    labels = (_label(spell, end, y, scale) for spell, end in zip(labelled, ends, strict=True))
+    return concatenate((*bars, *labels))
+
+
+def _bar(spell: Period, y: int, scale: _Scale) -> Markup:
+    colour = "stuck" if spell.is_stuck else spell.state
     return tag(
         "svg",
-        tag("title", spell.text or names),
-        tag("rect", width="100%", height=_BAR, class_=spell.state),
-        tag("text", label, x=5, y=14),
-        x=f"{start:.4g}%",
-        y=row * (_BAR + _GAP),
-        width=f"{max(end - start, 0.3):.4g}%",
-        height=_BAR,
+        tag("title", spell.text or _names(spell)),
+        tag("rect", width="100%", height=_BAR, class_=colour),
+        **_box(spell.start, spell.end, y, scale),
     )
+
+
+def _label(spell: Period, end: Seconds | None, y: int, scale: _Scale) -> Markup:
+    """Draw the label of a bar as HTML, so that page.css can fit it into the room up to `end`."""
+    ending = f": {_STUCK_IN.get(spell.state, 'stuck')}" if spell.is_stuck else ""
+    text = tag("div", tag("span", _names(spell)), ending, class_="label")
+    return tag("foreignObject", text, **_box(spell.start, end, y, scale))
+
+
+def _box(start: Seconds, end: Seconds | None, y: int, scale: _Scale) -> dict[str, str | int]:
+    """Return the attributes that place an element in a row, between two times."""
+    width = max(scale(end) - scale(start), 0.3)
+    return {"x": f"{scale(start):.4g}%", "y": y, "width": f"{width:.4g}%", "height": _BAR}
+
+
+def _names(spell: Period) -> str:
+    return join_names([pod.rpartition("/")[2] for pod in spell.pods])
 
 
 def _axis(moments: Sequence[Seconds], scale: _Scale, clock: Callable[[Seconds], str]) -> Markup:

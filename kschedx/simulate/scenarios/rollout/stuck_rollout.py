@@ -152,9 +152,10 @@ class StuckRollout(Record, dict=True):
             return None
         steps = (*rollout.steps, last.with_templates_of(old))
         undone = replace(rollout, steps=steps).simulate(self.worst.choices.repeat())
+        is_restart = not target and differences(old, last) == (RESTARTED,)
+        undoing = "undoing the restart" if is_restart else "restoring the old template"
         if undone.succeeds:
-            message = "restoring the old template lets it complete again"
-            return Undo(helps=True, message=message, target=target)
+            return Undo(helps=True, message=f"{undoing} lets it complete again", target=target)
         # With an unfinished update, `old` is not the stable version to which users would return.
         if undone.world.not_checked or old.update_state:
             return None
@@ -164,7 +165,7 @@ class StuckRollout(Record, dict=True):
             # Its controller waits for it instead of replacing it.
             name = relative_name(undone.not_ready[0].key, old.namespace)
             reason = f"{name} must be deleted by hand, or get room"
-        message = f"restoring the old template does not help: {reason}"
+        message = f"{undoing} does not help: {reason}"
         return Undo(helps=False, message=message, needs_deletion=waits, target=target)
 
     def _simulate_abort(self, seconds: int) -> Undo:
