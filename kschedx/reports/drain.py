@@ -3,11 +3,12 @@
 from typing import Final
 
 from kschedx.api.published import published
-from kschedx.api.words import MAX_NAMES_LISTED, after_outcome, agree, format_count, join_names
+from kschedx.api.words import MAX_NAMES_LISTED, after_outcome, format_count, join_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.pools import Pool
 from kschedx.fixes.fix import Fix, fix_by_number
 from kschedx.reports.report import SimulationReport
+from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.simulate.scenarios.rollout.report import Search
 
@@ -74,14 +75,9 @@ class DrainReport(SimulationReport, kw_only=True):
 
     @property
     def footer(self) -> str:
-        """The report's last line, which names the scheduler and the number of simulated timings."""
-        simulated = f"Simulated with {self.scheduler_name}, in {self.search.phrase}."
-        if not self.operators:
-            return simulated
-        source = agree(len(self.operators), "its source", "their sources")
-        return (
-            f"{simulated} The behaviour of {join_names(self.operators)} was written from {source}."
-        )
+        """The report's last line, which names the scheduler and the limits of the simulation."""
+        limits = (*self.search.caveats, *Basis.SOURCE.caveats(self.operators))
+        return " ".join((f"Simulated with {self.scheduler_name}.", *limits))
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""

@@ -153,16 +153,13 @@ class RolloutReport(SimulationReport, kw_only=True):
 
     @property
     def footer(self) -> str:
-        """The report's last line, which says what was simulated and how the controller is known."""
-        simulated = f"Simulated with {self.scheduler_name}, in {self.search.phrase}."
-        rest = join_names(self.written_from_source)
-        but = (
-            f", but {rest} {agree(len(self.written_from_source), 'was', 'were')} "
-            f"{Basis.SOURCE.phrase}"
+        """The report's last line, which names the scheduler and the limits of the simulation."""
+        limits = (
+            *self.search.caveats,
+            *self.controller_basis.caveats([self.workload.kind]),
+            *Basis.SOURCE.caveats(self.written_from_source),
         )
-        return (
-            f"{simulated} The controller was {self.controller_basis.phrase}{but if rest else ''}."
-        )
+        return " ".join((f"Simulated with {self.scheduler_name}.", *limits))
 
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
@@ -330,19 +327,14 @@ class RolloutList(Report, kw_only=True):
 
     @property
     def footer(self) -> str:
-        """The report's last line, which names the scheduler and the controllers' sources."""
+        """The report's last line, which names the scheduler and the untested controllers."""
         if not self.rollouts:
             return "Nothing was simulated."
-        kinds = {
-            basis: sorted({r.workload.kind for r in self.rollouts if r.controller_basis is basis})
-            for basis in Basis
-        }
-        parts = [f"{b.phrase} for {few_names(names)}" for b, names in kinds.items() if names]
-        if len(parts) == 1:
-            known = f"Each controller was {self.rollouts[0].controller_basis.phrase}."
-        else:
-            known = " ".join(f"The controller was {part}." for part in parts)
-        return f"Simulated with {self.scheduler_name}. {known}"
+        sentences = [f"Simulated with {self.scheduler_name}."]
+        for basis in Basis:
+            kinds = {each.workload.kind for each in self.rollouts if each.controller_basis is basis}
+            sentences += basis.caveats(sorted(kinds))
+        return " ".join(sentences)
 
 
 def _counted(outcomes: Mapping[RolloutOutcome, int]) -> list[str]:

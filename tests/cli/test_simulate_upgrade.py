@@ -204,7 +204,7 @@ def test_report_of_a_single_order_says_that_more_are_possible(
 ) -> None:
     _, out, _ = _ask(capsys, "sts/db", "--no-fixes", "--order", "worst")
 
-    assert "in one of the possible orders of events." in " ".join(out.split())
+    assert "Not every order of events was tried." in " ".join(out.split())
 
 
 WRONG = {

@@ -121,6 +121,10 @@ def test_page_has_details_that_the_text_output_lacks() -> None:
     assert "db-2: stays Pending" in rollout
 
 
+def test_page_of_a_drain_has_the_last_line_of_the_screen() -> None:
+    assert "Simulated with kube-scheduler" in Parsed(printed(COMMANDS["a drain"], "html")).text
+
+
 def test_timeline_says_that_it_is_not_to_scale() -> None:
     assert "Time is not to scale." in Parsed(printed(COMMANDS["a drain"], "html")).text
 

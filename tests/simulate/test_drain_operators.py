@@ -48,7 +48,7 @@ def test_three_instances_keep_one_primary_and_one_replica() -> None:
     assert needed == {"default/pg-primary": 1, "default/pg": 1}
     assert got.ready("Cluster default/pg") == switched.ready("Cluster default/pg") == (3, 2, 3)
     assert "CloudNativePG switches Cluster default/pg over from pg-1 to pg-2." in switched.text
-    assert "The behaviour of CloudNativePG was written from its source." in switched.text
+    assert "CloudNativePG was not tested against the real controller." in switched.text
 
 
 @pytest.mark.parametrize(

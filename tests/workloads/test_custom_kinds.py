@@ -59,7 +59,7 @@ def test_waiting_pod_takes_the_freed_room_and_each_fix_completes(run, target):
     assert found["outcome"] in ("deadlock", "at-risk")
     assert [thief["pod"] for thief in found["worst"]["thieves"]] == ["default/report-old-0"]
     assert {each["outcome"] for each in found["withFixes"]} == {"completes"}
-    assert "The controller was compared with the real one." in flat(screen)
+    assert "not tested" not in flat(screen)
     assert form_faults(screen) == []
 
 

@@ -35,6 +35,7 @@ def render_drain(report: DrainReport) -> str:
         section("Disruption budgets", _budgets(run)),
         section("How this was found", paragraphs([*assumed, ("Simulated", report.search.message)])),
         title=report.title,
+        footer=report.footer,
         summary=" ".join((*report.story, *report.warnings)),
     )
 

@@ -1,8 +1,10 @@
 """What reports say about a controller. This module does not import the simulator."""
 
+from collections.abc import Sequence
 from enum import StrEnum
 
 from kschedx.api.record import Record
+from kschedx.api.words import few_names
 
 
 class StrategyStep(Record):
@@ -51,3 +53,12 @@ class Basis(StrEnum):
             Basis.SOURCE: "written from its source",
             Basis.ASSUMED: "assumed, as it is not known",
         }[self]
+
+    def caveats(self, subjects: Sequence[str]) -> tuple[str, ...]:
+        """Return a sentence for the kinds or features with this basis, unless it is `compared`."""
+        if self is Basis.COMPARED or not subjects:
+            return ()
+        names = few_names(subjects)
+        if self is Basis.ASSUMED:
+            return (f"The controller of {names} is unknown, so its behaviour is assumed.",)
+        return (f"The simulation of {names} was not tested against the real controller.",)

@@ -242,15 +242,9 @@ class Search(Record):
         return f"all {self.runs} possible orders of events"
 
     @property
-    def phrase(self) -> str:
-        """Text that says how many of the possible timings were simulated.
-
-        It is used in a report's last line, as in "Simulated with kube-scheduler, in both possible
-        orders of events."
-        """
-        if not self.complete:
-            return f"{'one' if self.runs == 1 else self.runs} of the possible orders of events"
-        return "both possible orders of events" if self.runs == 2 else self.message
+    def caveats(self) -> tuple[str, ...]:
+        """A sentence for the report's last line, unless all orders of events were simulated."""
+        return () if self.complete else ("Not every order of events was tried.",)
 
 
 class NewPod(Record):
