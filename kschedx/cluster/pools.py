@@ -236,28 +236,28 @@ def _names(pools: Sequence[Sequence[Node]], labelled: Sequence[Sequence[Node]]) 
     others = (_marks(nodes) for nodes in labelled) if pools else ()
     uses = Counter(mark for each in (*marks, *others) for mark in set(each))
     bases = [min(each, key=uses.__getitem__, default="") for each in marks]
-    names = []
-    for base, nodes in zip(bases, pools, strict=True):
-        rivals = [other[0] for name, other in zip(bases, pools, strict=True) if name == base]
-        size = "" if base and len(rivals) == 1 else _distinct_size(nodes[0], rivals)
+    sizes = [list(_size_descriptions(nodes[0])) for nodes in pools]
+    pools_with_base = Counter(bases)
+    pools_with_size = Counter(
+        (base, text) for base, texts in zip(bases, sizes, strict=True) for text in set(texts)
+    )
+    names: list[str] = []
+    for base, texts, nodes in zip(bases, sizes, pools, strict=True):
+        options = list(filter(None, texts))
+        distinct = (text for text in options if pools_with_size[base, text] == 1)
+        size = "" if base and pools_with_base[base] == 1 else next(distinct, options[-3])
         name = "/".join(filter(None, (base, size)))
         names.append(f"{name}/{nodes[0].name}" if name in names else name)
     return names
 
 
-def _distinct_size(node: Node, rivals: Sequence[Node]) -> str:
-    """Return the shortest description of the node's hardware that none of its rivals shares."""
-
-    def descriptions(each: Node) -> Iterator[str]:
-        cpu, memory, gpus = _size(each)
-        parts = [f"{gpus}gpu"] if gpus else []
-        yield machine_type(each) if " " not in machine_type(each) else "".join(parts)
-        for part in (f"{show(CPU, cpu)}cpu", show(MEMORY, memory)):
-            parts.append(part)
-            yield "-".join(parts)
-        for label in reversed(_HARDWARE_LABELS[-2:]):
-            yield "-".join([*parts, each.labels.get(label, "")])
-
-    taken = {text for rival in rivals if rival is not node for text in descriptions(rival)}
-    options = list(filter(None, descriptions(node)))
-    return next((text for text in options if text not in taken), options[-3])
+def _size_descriptions(node: Node) -> Iterator[str]:
+    """Yield ever longer descriptions of the node's hardware."""
+    cpu, memory, gpus = _size(node)
+    parts = [f"{gpus}gpu"] if gpus else []
+    yield machine_type(node) if " " not in machine_type(node) else "".join(parts)
+    for part in (f"{show(CPU, cpu)}cpu", show(MEMORY, memory)):
+        parts.append(part)
+        yield "-".join(parts)
+    for label in reversed(_HARDWARE_LABELS[-2:]):
+        yield "-".join([*parts, node.labels.get(label, "")])
