@@ -2,10 +2,8 @@
 
 import contextlib
 import io
-import tomllib
 from collections.abc import Iterator, Sequence
 from functools import cache, lru_cache
-from pathlib import Path
 from typing import Any, NamedTuple
 from unittest import mock
 
@@ -14,10 +12,10 @@ from kschedx.cli.main import run
 from kschedx.reports.why import WhyReport
 from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.snapshot import Snapshot
+from tests.case_files import FIXTURES, INCIDENT_CASES, KUEUE_CASES, REPORT_CASES
 from tests.cases.clusters import cluster_file
 from tests.cases.expected import EXPECTED
 
-FIXTURES = Path(__file__).parent / "fixtures"
 REPORTS = FIXTURES / "reports"
 KUEUE = FIXTURES / "kueue"
 
@@ -42,20 +40,17 @@ def _questions() -> Iterator[tuple[str, tuple[str, ...]]]:
         gates = [f"--feature-gate={gate}={str(on).lower()}" for gate, on in expected.gates.items()]
         question = ("why", expected.pod, *gates, "--complete")
         yield f"cases/{name}", (*question, "-f", str(cluster_file(name)))
-    for path in sorted(FIXTURES.glob("incidents/*.toml")):
-        case = tomllib.loads(path.read_text())
-        question = ("why", *filter(None, [case.get("pod")]), *case.get("args", []), "--complete")
-        cluster = path.parent / case.get("file", f"{path.stem}.json")
-        yield f"incidents/{path.stem}", (*question, "-f", str(cluster))
+    for name, case in INCIDENT_CASES.items():
+        question = ("why", *filter(None, [case.pod]), *case.args, "--complete")
+        cluster = FIXTURES / "incidents" / (case.file or f"{name}.json")
+        yield f"incidents/{name}", (*question, "-f", str(cluster))
     for path in sorted(FIXTURES.glob("autoscaler/*/cluster.yaml")):
         yield f"autoscaler/{path.parent.name}", ("why", "shop/api-1", "--complete", "-f", str(path))
-    for path in sorted(KUEUE.glob("*/case.toml")):
-        words = tomllib.loads(path.read_text())["args"]
-        yield f"kueue/{path.parent.name}", (*words, "-f", str(path.with_name("cluster.yaml")))
-    for path in sorted(REPORTS.glob("*.toml")):
-        words = tomllib.loads(path.read_text())["args"]
-        question = [str(REPORTS / word) if word.endswith(".yaml") else word for word in words]
-        yield f"reports/{path.stem}", (*question, "-f", str(path.with_suffix(".yaml")))
+    for name, case in KUEUE_CASES.items():
+        yield f"kueue/{name}", (*case.args, "-f", str(KUEUE / name / "cluster.yaml"))
+    for name, case in REPORT_CASES.items():
+        question = [str(REPORTS / word) if word.endswith(".yaml") else word for word in case.args]
+        yield f"reports/{name}", (*question, "-f", str(REPORTS / f"{name}.yaml"))
 
 
 QUESTIONS = dict(_questions())

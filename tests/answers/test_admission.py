@@ -6,7 +6,6 @@ Truths and patterns of the cases are model-labelled, and their clusters are inve
 import json
 import re
 import shlex
-import tomllib
 
 import pytest
 
@@ -14,11 +13,11 @@ from kschedx.api.json_patch import patched
 from kschedx.explain.kueue.sentences import gap
 from kschedx.kueue.results import KueueGap, UncheckedPart
 from kschedx.snapshot.files.yaml_values import read_value
+from tests.case_files import KUEUE_CASES as CASES
 from tests.form import flat
-from tests.incidents.test_reports import numbered_fixes
+from tests.incidents.test_reports import first_lines, matched, numbered_fixes, unmatched
 from tests.questions import KUEUE, QUESTIONS, ask
 
-CASES = {p.parent.name: tomllib.loads(p.read_text()) for p in sorted(KUEUE.glob("*/case.toml"))}
 EXAMPLE = ("-f", "example:kueue")
 
 
@@ -42,13 +41,11 @@ def changed(name, tmp_path, change):
 def test_answer_names_the_cause(name):
     case, out = CASES[name], ask(*question(name)).out
 
-    first = " ".join([line for line in out.splitlines() if line][:3])
-    parts = {"first": first, "screen": out, "fix": numbered_fixes(out)}
-    assert admission(*question(name))["diagnosis"]["code"] == case["code"]
-    assert [
-        p for key in parts for p in case.get(key, ()) if not re.search(p, flat(parts[key]))
-    ] == []
-    assert [p for p in case.get("never", ()) if re.search(p, flat(out))] == []
+    assert admission(*question(name))["diagnosis"]["code"] == case.code
+    assert unmatched(case.first, first_lines(out)) == []
+    assert unmatched(case.screen, out) == []
+    assert unmatched(case.fix, numbered_fixes(out)) == []
+    assert matched(case.never, out) == []
 
 
 @pytest.mark.parametrize("name", CASES)

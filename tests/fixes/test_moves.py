@@ -5,13 +5,13 @@ import json
 import pytest
 
 from kschedx.fixes import moves
+from tests.case_files import OPTIMA
 from tests.form import flat, form_faults
 from tests.judges.plans.answers import planned_moves, planned_nodes
-from tests.questions import FIXTURES, ask
+from tests.questions import ask
 from tests.simulate.clusters import budget, daemon_set, deployment, node, pod, stateful_set
 
 HOST = "kubernetes.io/hostname"
-OPTIMA = json.loads((FIXTURES / "conformance" / "plans.json").read_text())
 
 
 @pytest.fixture
@@ -172,8 +172,8 @@ def test_overview_has_the_move_too(run):
 
 @pytest.mark.parametrize("seed", OPTIMA)
 def test_plans_are_as_small_as_those_of_an_exact_solver(seed):
-    assert planned_moves(seed) == OPTIMA[seed]["moves"]
-    assert 0 <= planned_nodes(seed) - OPTIMA[seed]["nodes"] <= 1
+    assert planned_moves(seed) == OPTIMA[seed].moves
+    assert 0 <= planned_nodes(seed) - OPTIMA[seed].nodes <= 1
 
 
 def test_replica_of_a_higher_priority_moves_but_its_only_pod_does_not(run):

@@ -3,20 +3,20 @@
 Each case is a cluster and a .toml file: `pod` and `args` are asked (`file`: another case's
 cluster), `truth` is the cause, for people. `first` and `screen` are patterns that the first three
 lines, or all, must match; `not_first` must not match. One fix must match `fix`, no fix `not_fix`,
-and the first one not `not_first_fix`.
+and the first one not `not_first_fix`. The answer has at most `max_lines` lines.
 """
 
 import json
 import os
 import re
 import subprocess
-import tomllib
 from collections.abc import Sequence
 from pathlib import Path
 
 import pytest
 
 from kschedx.cli.main import run
+from tests.case_files import INCIDENT_CASES, IncidentCase
 from tests.conformance.replay import replay_line
 from tests.judges.fixes.follow import Object, follow
 
@@ -50,13 +50,13 @@ def scheduler(pod: str, objects: Sequence[Object]) -> Object:
     return verdict
 
 
-@pytest.mark.parametrize("name", sorted(path.stem for path in CASES.glob("*.toml")))
+@pytest.mark.parametrize("name", INCIDENT_CASES)
 def test_why_names_the_cause_first_and_every_fix_works(
     name: str, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    spec = tomllib.loads((CASES / f"{name}.toml").read_text())
-    cluster = CASES / spec.get("file", f"{name}.json")
-    question = ["why", *filter(None, [spec.get("pod")]), *spec.get("args", []), "-f", str(cluster)]
+    spec = INCIDENT_CASES[name]
+    cluster = CASES / (spec.file or f"{name}.json")
+    question = ["why", *filter(None, [spec.pod]), *spec.args, "-f", str(cluster)]
 
     assert run([*question, "--complete"]) == 0
     lines = capsys.readouterr().out.splitlines()
@@ -67,14 +67,14 @@ def test_why_names_the_cause_first_and_every_fix_works(
         " ".join(" ".join([line for line in lines if line][:3]).split()),
         " ".join(" ".join(lines).split()),
     )
-    assert [text for text in spec.get("first", []) if not re.search(text, first)] == []
-    assert [text for text in spec.get("not_first", []) if re.search(text, first)] == []
-    assert [text for text in spec.get("screen", []) if not re.search(text, screen)] == []
-    assert len(lines) <= spec.get("max_lines", len(lines))
+    assert [text for text in spec.first if not re.search(text, first)] == []
+    assert [text for text in spec.not_first if re.search(text, first)] == []
+    assert [text for text in spec.screen if not re.search(text, screen)] == []
+    assert spec.max_lines is None or len(lines) <= spec.max_lines
     check_fixes(spec, report, json.loads(cluster.read_text())["items"])
 
 
-def check_fixes(spec: Object, report: Object, objects: Sequence[Object]) -> None:
+def check_fixes(spec: IncidentCase, report: Object, objects: Sequence[Object]) -> None:
     """Every fix is followed."""
     texts, useless = [], []
     for explanation in report["explanations"]:
@@ -87,9 +87,9 @@ def check_fixes(spec: Object, report: Object, objects: Sequence[Object]) -> None
             texts.append((text, followed.works))
 
     assert useless == []
-    if "fix" in spec:
-        assert [text for text, works in texts if works and re.search(spec["fix"], text)]
-    if "not_fix" in spec:
-        assert [text for text, _ in texts if re.search(spec["not_fix"], text)] == []
-    if "not_first_fix" in spec:
-        assert not texts or not re.search(spec["not_first_fix"], texts[0][0])
+    if spec.fix:
+        assert [text for text, works in texts if works and re.search(spec.fix, text)]
+    if spec.not_fix:
+        assert [text for text, _ in texts if re.search(spec.not_fix, text)] == []
+    if spec.not_first_fix:
+        assert not texts or not re.search(spec.not_first_fix, texts[0][0])

@@ -10,11 +10,12 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
+from tests.case_files import UPGRADE_CASES
 
 CASES = Path(__file__).parents[1] / "fixtures" / "cases"
 
 
-@pytest.mark.parametrize("case", sorted(path.parent.name for path in CASES.glob("*/question.json")))
+@pytest.mark.parametrize("case", UPGRADE_CASES)
 @pytest.mark.parametrize("output", ["text", "json"])
 def test_report_of_the_incident_equals_the_golden_file(
     case: str,
@@ -25,10 +26,9 @@ def test_report_of_the_incident_equals_the_golden_file(
 ) -> None:
     folder = CASES / case
     monkeypatch.chdir(folder)  # the answer repeats the command line
-    question = json.loads((folder / "question.json").read_text(encoding="utf-8"))
     arguments = [
         "simulate-upgrade",
-        *question["arguments"],
+        *UPGRADE_CASES[case].arguments,
         "-f",
         "cluster.yaml",
         "--complete",

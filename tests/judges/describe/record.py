@@ -15,7 +15,6 @@ import re
 import subprocess
 import tempfile
 import time
-import tomllib
 import zlib
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -29,6 +28,7 @@ import yaml
 from kschedx.cluster.views import latest_time
 from kschedx.snapshot.kinds import kind_of
 from kschedx.snapshot.snapshot import TAKEN_AT
+from tests.case_files import REPORT_CASES
 from tests.judges.fixes import random_clusters
 from tests.judges.live import generated
 from tests.judges.live.control_plane import ControlPlane, Raw
@@ -50,10 +50,10 @@ _WITH_TABLES: Final = 12
 
 def report_cases() -> Iterator[Raw]:
     """The report cases that ask `why` about the cluster as it is, moved to the present."""
-    for path in sorted(REPORTS.glob("*.toml")):
-        args = tomllib.loads(path.read_text())["args"]
+    for name, case in REPORT_CASES.items():
+        args = list(case.args)
         if args[0] == "why" and not any(word.endswith(".yaml") for word in args):
-            yield {"id": path.stem, "args": args, "file": path.with_suffix(".yaml")}
+            yield {"id": name, "args": args, "file": REPORTS / f"{name}.yaml"}
 
 
 def generated_cases(seed: str) -> Iterator[Raw]:
