@@ -1,7 +1,8 @@
 """The case files in tests/fixtures, as types. A key that its type lacks is an error.
 
 A key either is read by a test, or is declared in `Documented`. tests/test_case_files.py checks
-that. Truths and expectations are model-labelled.
+that, and tests/test_recordings.py declares the keys of what the judges have recorded. Truths and
+expectations are model-labelled.
 """
 
 from collections.abc import Callable

@@ -29,6 +29,17 @@ def test_upgrades_end_as_with_the_real_operator(operator, tmp_path):
     assert all(any(key in record for record in records) for key in ("fixed", "rolled_back"))
 
 
+@pytest.mark.parametrize("operator", KINDS)
+def test_pasted_fix_stops_no_further_ready_pod(operator):
+    records = read(FOLDER / f"{operator}.jsonl.gz")
+    fixed = [
+        record for record in records if record["paste"] in ("early", "late") and "fixed" in record
+    ]
+
+    assert fixed
+    assert [each["id"] for each in fixed if each["lowest_with_fix"] < each["lowest"]] == []
+
+
 def test_the_judge_notices_another_order_and_a_fix_that_fails(tmp_path):
     records = read(FOLDER / "zalando.jsonl.gz")
     whole = next(record for record in records if not record["trouble"] and record["deleted"][1:])
