@@ -5,7 +5,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator
 from functools import cache
-from graphlib import TopologicalSorter
+from graphlib import CycleError, TopologicalSorter
 from pathlib import Path
 from typing import NamedTuple
 
@@ -144,7 +144,16 @@ def test_no_modules_import_each_other() -> None:
         for name, path in paths.items()
     }
 
-    TopologicalSorter(imported).prepare()  # raises CycleError with the modules
+    assert any(names & paths.keys() for names in imported.values())
+    assert cycle_in(imported) == []
+
+
+def cycle_in(graph: dict[str, set[str]]) -> list[str]:
+    try:
+        TopologicalSorter(graph).prepare()
+    except CycleError as error:
+        return error.args[1]
+    return []
 
 
 def test_files_are_short() -> None:

@@ -259,7 +259,10 @@ def test_prometheus_accepts_the_alerts() -> None:
     promtool = shutil.which("promtool")
     if promtool is None:
         pytest.skip("needs promtool")
-    subprocess.run([promtool, "check", "rules", str(ALERTS)], check=True, capture_output=True)
+    command = [promtool, "check", "rules", str(ALERTS)]
+    done = subprocess.run(command, check=False, capture_output=True, text=True)
+
+    assert done.returncode == 0, done.stdout + done.stderr
 
 
 @pytest.mark.slow

@@ -31,6 +31,7 @@ class Checked(Decisions):
     def __init__(self, scheduler: Scheduler) -> None:
         super().__init__(scheduler)
         self.remembered = scheduler.decisions()
+        self.compared = 0
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         decisions = self.remembered.session(pods, cluster)
@@ -42,6 +43,7 @@ class Checked(Decisions):
                 assert decision.rejected_by == rejecting_plugins(uncached)
                 assert decision.causes == node_counts_by_cause(uncached)
                 assert _evicted(decision.preemption) == _evicted(uncached.preemption)
+        self.compared += len(pods)
         return decisions
 
 
@@ -62,9 +64,11 @@ def _evicted(preemption: Preemption | None) -> dict[str, list[str]]:
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters())
 def test_cached_decisions_equal_those_of_the_scheduler(snapshot: Snapshot) -> None:
-    Rollout(
-        checked(), snapshot, [with_restart_annotation(workload(snapshot, "web"))], TIMING
-    ).simulate()
+    control_plane, steps = checked(), [with_restart_annotation(workload(snapshot, "web"))]
+
+    Rollout(control_plane, snapshot, steps, TIMING).simulate()
+
+    assert control_plane.decisions.compared > 0
 
 
 @settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
@@ -79,6 +83,8 @@ def test_decision_cache_can_be_shared_between_runs_and_snapshots(
         for snapshot in (one, less, other, one):
             steps = [with_restart_annotation(workload(snapshot, "web"))]
             Rollout(control_plane, snapshot, steps, TIMING, policy).simulate()
+
+    assert control_plane.decisions.compared > 0
 
 
 @settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
