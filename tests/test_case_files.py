@@ -13,7 +13,7 @@ from tests.questions import QUESTIONS, REPORTS
 TESTS = Path(__file__).parent
 READERS = {
     case_files.ReportCase: ("incidents/test_reports.py", "questions.py"),
-    case_files.IncidentCase: ("incidents/test_incidents.py",),
+    case_files.IncidentCase: ("incidents/test_incidents.py", "questions.py"),
     case_files.KueueCase: ("answers/test_admission.py", "questions.py"),
     case_files.UpgradeCase: ("simulate/test_cases.py",),
     case_files.Optimum: ("fixes/test_moves.py",),

@@ -15,12 +15,11 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.cli.main import run
 from tests.case_files import INCIDENT_CASES, IncidentCase
 from tests.conformance.replay import replay_line
 from tests.judges.fixes.follow import Object, follow
+from tests.questions import QUESTIONS, answer_to
 
-CASES = Path(__file__).parents[1] / "fixtures" / "incidents"
 ORACLE = os.environ.get("KSCHEDX_ORACLE", "")
 """The real scheduler of 1.35, from tests/judges/kube_scheduler. By default the replay judges."""
 IRRELEVANT = {
@@ -50,19 +49,14 @@ def scheduler(pod: str, objects: Sequence[Object]) -> Object:
     return verdict
 
 
-@pytest.mark.parametrize("name", INCIDENT_CASES)
-def test_why_names_the_cause_first_and_every_fix_works(
-    name: str, capsys: pytest.CaptureFixture[str]
-) -> None:
-    spec = INCIDENT_CASES[name]
-    cluster = CASES / (spec.file or f"{name}.json")
-    question = ["why", *filter(None, [spec.pod]), *spec.args, "-f", str(cluster)]
+@pytest.mark.parametrize("name", [f"incidents/{name}" for name in INCIDENT_CASES])
+def test_why_names_the_cause_first_and_every_fix_works(name: str) -> None:
+    spec, cluster = INCIDENT_CASES[name.removeprefix("incidents/")], Path(QUESTIONS[name][-1])
 
-    assert run([*question, "--complete"]) == 0
-    lines = capsys.readouterr().out.splitlines()
-    assert run([*question, "--complete", "-o", "json"]) == 0
-    report = json.loads(capsys.readouterr().out)
+    text, document = answer_to(name), answer_to(name, "-o", "json")
 
+    assert (text.code, document.code) == (0, 0)
+    lines, report = text.out.splitlines(), json.loads(document.out)
     first, screen = (
         " ".join(" ".join([line for line in lines if line][:3]).split()),
         " ".join(" ".join(lines).split()),
