@@ -11,7 +11,9 @@ from typing import NamedTuple
 
 import pytest
 
+from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.schedulers.kube.profile import PLUGINS as PROFILE_PLUGINS
+from kschedx.snapshot.kinds import POD_OWNERS
 
 ROOT = Path(__file__).parents[1]
 PACKAGE = ROOT / "kschedx"
@@ -22,6 +24,7 @@ MAX_LINES = 600
 LONGER: dict[str, str] = {
     # "kschedx/layer/module.py": "why it is one thing and stays in one file",
 }
+MAX_TESTS_FOR_A_KIND = 29
 SAYS_NOTHING = {"utils", "util", "helpers", "helper", "common", "misc", "manager", "data", "info"}
 
 
@@ -213,3 +216,23 @@ def test_nothing_is_multiplied_by_a_condition() -> None:
         if is_condition(node.left) or is_condition(node.right)
     ]
     assert products == []
+
+
+@pytest.mark.slow
+def test_few_lines_test_for_a_workload_kind() -> None:
+    """Code outside the workloads and their controllers asks the contracts for a behaviour."""
+    kinds = "|".join(kind.__name__ for kind in (*POD_OWNERS, NamedPods))
+    test_for_kind = re.compile(
+        rf"isinstance\([^)]*\b({kinds})\b"
+        rf'|([=!]=|\bin) [({{]?"({kinds})"'
+        rf"|\b(case|is|is not) ({kinds})\b"
+    )
+    lines = [
+        f"{place(path)}:{number}"
+        for path in modules(PACKAGE)
+        if not {"workloads", "controllers"} & set(path.relative_to(PACKAGE).parts)
+        for number, line in enumerate(path.read_text().splitlines(), 1)
+        if test_for_kind.search(line)
+    ]
+
+    assert len(lines) <= MAX_TESTS_FOR_A_KIND, lines

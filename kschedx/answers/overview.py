@@ -12,7 +12,7 @@ from kschedx.api.words import agree, few_names, format_count, noun_and_names
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.names import relative_name, top_workload_name
 from kschedx.cluster.node_kinds import is_one_computer
-from kschedx.cluster.ownership import top_controller_of, workload_kind
+from kschedx.cluster.ownership import pod_owner_kind, top_controller_of
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.engine.scheduler import Ability
@@ -106,7 +106,7 @@ class _Ranking:
 
 def _is_service(kind: str) -> bool:
     """Return whether a workload of this kind should always have a Ready pod, unlike a Job."""
-    return kind != "CronJob" and not workload_kind(kind).runs_to_completion
+    return not pod_owner_kind(kind).runs_to_completion
 
 
 def _with_ready_pods(cluster: ClusterView, namespace: str) -> set[tuple[str, str]]:

@@ -11,7 +11,7 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, join_names
-from kschedx.api.workloads.named_pods import with_copied_resources
+from kschedx.api.workloads.named_pod import with_copied_resources
 from kschedx.cluster.node_kinds import is_autopilot, is_one_computer
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision

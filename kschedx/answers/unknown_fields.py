@@ -10,7 +10,7 @@ from kschedx.api.record import replace
 from kschedx.api.storage import CSIStorageCapacity, PersistentVolumeClaim
 from kschedx.api.words import few_names
 from kschedx.cluster.events import events_of
-from kschedx.cluster.ownership import template_owner
+from kschedx.cluster.ownership import template_owner, workload_kind
 from kschedx.engine.attempt import Attempt
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.undecided import KindsNotRead
@@ -226,7 +226,7 @@ def _replicas_prove(fix: Fix, evidence: Evidence) -> bool:
     """
     pod, nodes = evidence.attempt.pod, evidence.cluster.nodes
     owner = pod.pod.metadata.controller
-    if owner is None or owner.kind != "ReplicaSet" or not fix.nodes:
+    if owner is None or not workload_kind(owner).holds_one_revision or not fix.nodes:
         return False
     replicas = [  # a table of a node's pods has their names, but not their owners
         (name, replica)

@@ -13,7 +13,6 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
 from kschedx.api.spread import ParallelMap, map_sequentially, split_into_parts
 from kschedx.api.words import OnProgress, agree, few_names, format_count, join_names, no_progress
-from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.workload import Rollable, Workload, as_rollable
 from kschedx.cluster.clock import Timing, format_duration, grace_period
 from kschedx.cluster.ownership import (
@@ -494,7 +493,8 @@ def _restartable(state: InitialState, namespace: str | None) -> list[Rollable]:
     operated = [
         item
         for item in store.workloads.values()
-        if isinstance(item, NamedPods) and item.deletes_pods and namespace in (None, item.namespace)
+        if isinstance(item, Rollable) and item.deletes_pods_of_members
+        if namespace in (None, item.namespace)
     ]
     members = {member for item in operated for member in store.replica_sets_of(Owner.of(item))}
     items = rollables(state.snapshot, namespace)

@@ -34,7 +34,8 @@ from kschedx.api.selectors import EVERYTHING, Selector
 from kschedx.api.spread import ParallelMap, map_sequentially
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.words import OnProgress, agree, no_progress, noun_and_names
-from kschedx.api.workloads.job import CronJob, Job
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.workload import PodOwner
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.names import top_workload_name
 from kschedx.cluster.references import PodReference
@@ -144,7 +145,8 @@ def _why(question: WhyQuestion, replays: AllReplays) -> WhyReport:
         report, queued = replace(report, asked=str(target[0].owner), names_queued=True), target
     else:
         report = _with_surroundings(_why_named(target, question, replays), target, replays)
-        if isinstance(target, CronJob):  # Kueue admits its Jobs, and the oldest has waited longest
+        if isinstance(target, PodOwner) and target.runs_on_schedule:
+            # Kueue admits its Jobs, and the oldest has waited longest.
             target = next((job for job in jobs_of(target, snapshot) if not job.has_ended), target)
         queued = admissions.of(target) if admissions and report.node is None else []
     if admissions is None or not queued:

@@ -17,7 +17,9 @@ from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.similar import meant_name
 from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.views import ClusterView
 
@@ -38,9 +40,9 @@ def added_tolerations(*, host_network: bool) -> tuple[Toleration, ...]:
     return tuple(added)
 
 
-def all_tolerations(item: DaemonSet) -> tuple[Toleration, ...]:
+def all_tolerations(item: Workload) -> tuple[Toleration, ...]:
     """Return the tolerations of the DaemonSet's template plus those that its controller adds."""
-    spec = item.spec.template.spec
+    spec = item.template.spec
     return (*spec.tolerations, *added_tolerations(host_network=spec.host_network))
 
 
@@ -51,8 +53,8 @@ class DaemonNodes:
     ports or volumes.
     """
 
-    def __init__(self, item: DaemonSet) -> None:
-        spec = item.spec.template.spec
+    def __init__(self, item: Workload) -> None:
+        spec = item.template.spec
         self._name = spec.node_name
         self._required = RequiredNodeAffinity.of(Pod(spec=spec))
         self._tolerations = all_tolerations(item)
@@ -65,7 +67,7 @@ class DaemonNodes:
         return self._required.matches(node) and not untolerated_taints(taints, self._tolerations)
 
 
-def why_excluded(item: DaemonSet, node: NodeView) -> tuple[str, str] | None:
+def why_excluded(item: Workload, node: NodeView) -> tuple[str, str] | None:
     """Return why a DaemonSet wants no pod on a node, and a sentence on the remedy; else None.
 
     The reason continues a sentence about the DaemonSet: "does not tolerate the taint x of n1".
@@ -88,7 +90,7 @@ def why_excluded(item: DaemonSet, node: NodeView) -> tuple[str, str] | None:
     return "names another node in its template", "Remove nodeName from its template."
 
 
-def nearest_node(item: DaemonSet, cluster: ClusterView) -> tuple[str, str] | None:
+def nearest_node(item: Workload, cluster: ClusterView) -> tuple[str, str] | None:
     """Return the node that a DaemonSet misses most narrowly; None if it wants a pod on any node.
 
     With it comes the first key of the nodeSelector that it does not match, or "".
@@ -110,7 +112,9 @@ def nearest_node(item: DaemonSet, cluster: ClusterView) -> tuple[str, str] | Non
 
 def misspelled_selector(item: Object, cluster: ClusterView) -> str:
     """Return a clause on the misspelled value that keeps a DaemonSet off all nodes; else ""."""
-    if not isinstance(item, DaemonSet) or (found := nearest_node(item, cluster)) is None:
+    if not (isinstance(item, Workload) and item.one_per_node):
+        return ""
+    if (found := nearest_node(item, cluster)) is None:
         return ""
     node, key = cluster.nodes[found[0]], found[1]
     has = node.labels.get(key)
@@ -159,12 +163,12 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
                 namespace=item.namespace,
                 labels={
                     **(running.labels if running else {}),
-                    **item.spec.template.metadata.labels,
+                    **item.template.metadata.labels,
                 },
                 owner_references=(by_set,),
             )
             priority = running.pod.spec.priority if running is not None else None
-            spec = replace(item.spec.template.spec, node_name=node.name, priority=priority)
+            spec = replace(item.template.spec, node_name=node.name, priority=priority)
             yield Pod(metadata=metadata, spec=spec).with_containers(default_requests_to_limits)
     for other in like.pods:
         owner = other.pod.metadata.controller
@@ -201,4 +205,4 @@ def default_requests_to_limits(container: Container) -> Container:
 def _set_of(pod: Pod) -> str:
     """Return the key of the pod's DaemonSet; empty if it has none."""
     owner = pod.metadata.controller
-    return f"{pod.namespace}/{owner.name}" if owner and owner.kind == "DaemonSet" else ""
+    return f"{pod.namespace}/{owner.name}" if owner and workload_kind(owner).one_per_node else ""

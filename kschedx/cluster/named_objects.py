@@ -7,8 +7,7 @@ from kschedx.api.core import ServiceAccount
 from kschedx.api.meta import Object
 from kschedx.api.pod import PodSpec
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
-from kschedx.api.workloads.replicaset import ReplicaSet
-from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.api.workloads.revision import Revision
 from kschedx.cluster.ownership import owner_of
 from kschedx.cluster.revisions import TEMPLATE_FACTS, TemplateFacts, previous_revision
 from kschedx.snapshot.admission.unread_fields import ACCOUNT, account_in
@@ -49,7 +48,7 @@ def _account_of(item: Object, snapshot: Snapshot) -> str | None:
 def _saved_account(item: Object, snapshot: Snapshot) -> str | None:
     """A snapshot file has the account of a workload, and how its previous revision differs."""
     holder = item
-    if isinstance(item, ReplicaSet | ControllerRevision) and (owner := owner_of(item.metadata)):
+    if isinstance(item, Revision) and (owner := owner_of(item.metadata)):
         kind = WORKLOADS_BY_NAME.get(owner.kind)
         workload = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if workload is not None and item is previous_revision(workload, snapshot):

@@ -8,7 +8,13 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
-from kschedx.cluster.ownership import owner_of, template_owner, top_controller_of
+from kschedx.cluster.ownership import (
+    owner_of,
+    pod_owner_kind,
+    template_owner,
+    top_controller_of,
+    workload_kind,
+)
 from kschedx.cluster.placement import is_zone_label
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.ecosystem.top_owners import TOPS_BY_LABEL
@@ -55,9 +61,9 @@ def workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
     """
     workload, owner = template_owner(pod, snapshot), owner_of(pod.metadata)
     kind, name = "pod", pod.name
-    if workload is not None and (workload.kind != "ReplicaSet" or not workload.metadata.controller):
+    if workload is not None and not (workload.holds_one_revision and workload.metadata.controller):
         kind, name = workload.kind, workload.name
-    elif owner is not None and owner.kind == "ReplicaSet":
+    elif owner is not None and workload_kind(owner.kind).holds_one_revision:
         top = top_controller_of(pod, snapshot) or owner  # its name has no hash
         kind, name = top.kind, top.name
     elif owner is not None and owner.kind != "Node":
@@ -71,8 +77,8 @@ def workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
 def top_workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
     """Like `workload_name`, but the pod of a CronJob's Job gives the CronJob."""
     top = top_controller_of(pod, snapshot)
-    if top is not None and top.kind == "CronJob":
-        return f"CronJob {relative_name(f'{pod.namespace}/{top.name}', namespace)}"
+    if top is not None and pod_owner_kind(top.kind).runs_on_schedule:
+        return f"{top.kind} {relative_name(f'{pod.namespace}/{top.name}', namespace)}"
     return workload_name(pod, snapshot, namespace)
 
 

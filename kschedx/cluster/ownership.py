@@ -19,15 +19,17 @@ from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import (
     ROLLOUT_HASH_LABEL,
     TEMPLATE_HASH_LABEL,
+    PodOwner,
     Rollable,
     Templated,
     Workload,
     as_rollable,
 )
-from kschedx.snapshot.kinds import BY_TYPE, ROLLED_OUT, WORKLOADS, WORKLOADS_BY_NAME
+from kschedx.snapshot.kinds import BY_TYPE, POD_OWNERS, ROLLED_OUT, WORKLOADS, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 
 _TEMPLATED: Final = {kind.kind_name: kind for kind in WORKLOADS if issubclass(kind, Templated)}
+_POD_OWNERS: Final = {kind.kind_name: kind for kind in POD_OWNERS}
 _KINDS_BY_HASH: Final = {TEMPLATE_HASH_LABEL: "Deployment", ROLLOUT_HASH_LABEL: "Rollout"}
 _LABELLED: Final = tuple(kind for kind in _TEMPLATED.values() if kind.name_label)
 KRUISE_DAEMON_SET: Final = "DaemonSet.apps.kruise.io"
@@ -75,6 +77,11 @@ def workload_kind(kind_or_owner: OwnerReference | str | None) -> type[Workload]:
     """
     name = kind_or_owner.kind if isinstance(kind_or_owner, OwnerReference) else kind_or_owner
     return WORKLOADS_BY_NAME.get(name or "", Workload)
+
+
+def pod_owner_kind(name: str) -> type[PodOwner]:
+    """Like `workload_kind`, but also for CronJob, which is no workload."""
+    return _POD_OWNERS.get(name, PodOwner)
 
 
 def is_custom_workload(kind: str) -> bool:
@@ -129,7 +136,7 @@ def revision_label_of(pod: Pod) -> str:
 def _owner_by_hash(pod: Pod) -> Owner | None:
     """Return the workload of the pod's ReplicaSet, whose name is the workload's plus a hash."""
     owner, label = pod.metadata.controller, revision_label_of(pod)
-    if owner is None or owner.kind != "ReplicaSet" or not label:
+    if owner is None or not workload_kind(owner).holds_one_revision or not label:
         return None
     name = owner.name.removesuffix(f"-{pod.labels[label]}")
     return None if name == owner.name else Owner(_KINDS_BY_HASH[label], pod.namespace, name)
@@ -168,7 +175,7 @@ def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
         for pod in pods if by_label else ():
             if (named := labelled_owner(pod, snapshot)) and Owner.of(named) != owner:
                 by_owner[Owner.of(named)].append(pod)
-        if owner is not None and owner.kind == "ReplicaSet":
+        if owner is not None and workload_kind(owner.kind).holds_one_revision:
             item = snapshot.get(ReplicaSet, f"{owner.namespace}/{owner.name}")
             if parent := _owner_by_hash(pods[0]) if item is None else owner_of(item.metadata):
                 by_owner[parent] += pods
@@ -223,7 +230,7 @@ def controllers(pod: Object, snapshot: Snapshot) -> tuple[Templated, ...]:
     if (named := labelled_owner(pod, snapshot)) is not None:
         return (named.for_pod(pod) if isinstance(pod, Pod) else named,)
     owner = _templated_owner(pod, snapshot)
-    parent = _templated_owner(owner, snapshot) if isinstance(owner, ReplicaSet) else None
+    parent = _templated_owner(owner, snapshot) if owner and owner.holds_one_revision else None
     return tuple(item for item in (owner, parent) if item is not None)
 
 
@@ -245,7 +252,11 @@ def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
     while top is not None and top.kind in WORKLOADS_BY_NAME and top.kind not in seen_kinds:
         seen_kinds.add(top.kind)
         item = snapshot.get(WORKLOADS_BY_NAME[top.kind], f"{pod.namespace}/{top.name}")
-        if item is None and top.kind == "ReplicaSet" and (parent := _owner_by_hash(pod)):
+        if (
+            item is None
+            and workload_kind(top).holds_one_revision
+            and (parent := _owner_by_hash(pod))
+        ):
             return OwnerReference(parent.kind, parent.name, controller=True)
         if item is None or item.metadata.controller is None:
             break

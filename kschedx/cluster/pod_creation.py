@@ -37,7 +37,6 @@ from kschedx.api.scheduling import SYSTEM_PRIORITIES
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.words import join_names
 from kschedx.api.workloads.replicaset import ReplicaSet
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.accounting import (
     Accounting,
@@ -423,7 +422,7 @@ def next_quota_refusals(
 ) -> Iterator[QuotaRefusal]:
     """Yield the reasons why quotas, as they report their usage, reject a workload's next pod."""
     snapshot, accounting = admission.snapshot, Accounting.of(admission.server)
-    if isinstance(item, StatefulSet):
+    if item.numbers_pods_in_sequence:
         names = (f"{item.name}-{item.first_ordinal + n}" for n in range(len(pods) + 1))
         existing = {other.name for other in pods}
         yield from claim_refusals(

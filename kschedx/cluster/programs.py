@@ -10,7 +10,6 @@ from kschedx.api.caching import cached_for_last
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property
-from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import (
@@ -195,7 +194,7 @@ def programs_of(snapshot: Snapshot) -> list[Program]:
     found: dict[Owner, Program] = {}
     for kind in WORKLOADS:
         for item in snapshot.all(kind).values():
-            if not (isinstance(item, ReplicaSet) and item.metadata.controller):
+            if not (item.holds_one_revision and item.metadata.controller):
                 as_owner = Owner.of(item)
                 found[as_owner] = Program(*as_owner, item, by_owner.get(as_owner, ()))
     alone: dict[Owner, list[Pod]] = {}
@@ -205,7 +204,8 @@ def programs_of(snapshot: Snapshot) -> list[Program]:
                 name = pod.name.removesuffix(f"-{pod.spec.node_name}") if owner else pod.name
                 alone.setdefault(Owner("pod", pod.namespace, name), []).append(pod)
         elif owner not in found:
-            top = top_controller_of(pods[0], snapshot) if owner.kind == "ReplicaSet" else None
+            is_revision = workload_kind(owner.kind).holds_one_revision
+            top = top_controller_of(pods[0], snapshot) if is_revision else None
             if top is None or top.kind == owner.kind:
                 found[owner] = Program(*owner, None, pods)
     found |= {

@@ -3,7 +3,6 @@
 from collections.abc import Iterable
 
 from kschedx.api.pod import Pod
-from kschedx.api.workloads.leaderworkerset import LeaderWorkerSet
 from kschedx.cluster.ownership import labelled_owner
 from kschedx.ecosystem.pod_replacement import LEADER_AND_WORKERS, RESTART_GROUPS, RestartGroup
 from kschedx.snapshot.snapshot import Snapshot
@@ -36,9 +35,9 @@ def _restarts(group: RestartGroup, pod: Pod, members: list[Pod], snapshot: Snaps
     if group is not LEADER_AND_WORKERS:
         return None
     owner = labelled_owner(pod, snapshot)
-    if not isinstance(owner, LeaderWorkerSet):
+    if owner is None:
         return False
     if not owner.restarts_group(starting=any(each.status.phase == "Pending" for each in members)):
         return None
     # A group that lacks a pod counts as starting, but the pod may only be missing in the snapshot.
-    return len(members) == owner.size or owner.restarts_group(starting=True)
+    return len(members) == owner.group_size or owner.restarts_group(starting=True)

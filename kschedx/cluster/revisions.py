@@ -15,7 +15,7 @@ from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import replace
 from kschedx.api.workloads.replicaset import ReplicaSet
-from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.api.workloads.revision import ControllerRevision, Revision
 from kschedx.api.workloads.workload import REVISION_LABEL, TEMPLATE_HASH_LABEL, Rollable, Workload
 from kschedx.cluster.ownership import Owner, owner_of, pods_by_owner, pods_of
 from kschedx.cluster.views import ClusterView
@@ -110,7 +110,7 @@ def template_facts(workload: Workload, snapshot: Snapshot) -> TemplateFacts:
 
 
 def changes_since(
-    revision: ReplicaSet | ControllerRevision, workload: Workload, snapshot: Snapshot
+    revision: Revision, workload: Workload, snapshot: Snapshot
 ) -> tuple[FieldChange, ...]:
     """Compare a revision with the current template, in all fields if the snapshot has them."""
     place = "spec.template" if workload.uses_replica_sets else "data.spec.template"
@@ -124,11 +124,9 @@ def changes_since(
     return template_changes(template_of_revision(revision), workload.template)
 
 
-def template_of_revision(revision: ReplicaSet | ControllerRevision) -> PodTemplate:
+def template_of_revision(revision: Revision) -> PodTemplate:
     """Return the template that the workload had in a revision; an empty one if it is unknown."""
-    if isinstance(revision, ReplicaSet):
-        return without_hash(revision.template)
-    return revision.data.spec.template or PodTemplate()
+    return without_hash(revision.template) if revision.owns_pods else revision.template
 
 
 def kind_referred_to(path: str) -> str:
@@ -137,33 +135,31 @@ def kind_referred_to(path: str) -> str:
     return "" if _FREE_TEXT.search(path) else next(kinds, "")
 
 
-def revisions_of(workload: Workload, snapshot: Snapshot) -> list[ReplicaSet | ControllerRevision]:
+def revisions_of(workload: Workload, snapshot: Snapshot) -> list[Revision]:
     """Return the revisions of a workload, the newest first."""
     owner = Owner.of(workload)
     kind = ReplicaSet if workload.uses_replica_sets else ControllerRevision
     return sorted(_by_owner(snapshot.all(kind)).get(owner, ()), key=_order, reverse=True)
 
 
-def previous_revision(
-    workload: Workload, snapshot: Snapshot
-) -> ReplicaSet | ControllerRevision | None:
+def previous_revision(workload: Workload, snapshot: Snapshot) -> Revision | None:
     """Return the older revision that still has pods, or else the one before the newest."""
     older = revisions_of(workload, snapshot)[1:]
     current = workload.revision_names[0] if isinstance(workload, Rollable) else ""
-    running = (o for o in older if o.name == current or (isinstance(o, ReplicaSet) and o.replicas))
+    running = (o for o in older if o.name == current or o.replicas)
     return next(running, next(iter(older), None))
 
 
-def revision_number(revision: ReplicaSet | ControllerRevision) -> int:
+def revision_number(revision: Revision) -> int:
     """Return the number that `kubectl rollout history` shows; 0 if it is unknown."""
     if isinstance(revision, ControllerRevision):
         return revision.revision
     return parse_integer(revision.metadata.annotations.get(_REVISION, "")) or 0
 
 
-def is_of_revision(pod: Pod, revision: ReplicaSet | ControllerRevision) -> bool:
+def is_of_revision(pod: Pod, revision: Revision) -> bool:
     """Return whether a pod of the revision's workload was made from that revision."""
-    if isinstance(revision, ReplicaSet):
+    if revision.owns_pods:
         return owner_of(pod.metadata) == Owner.of(revision)
     return f"-{revision.name}".endswith(f"-{pod.labels.get(REVISION_LABEL)}")
 
@@ -222,7 +218,7 @@ def _by_owner(revisions: Mapping[str, Any]) -> dict[Owner | None, list[Any]]:
     return found
 
 
-def _order(revision: ReplicaSet | ControllerRevision) -> tuple[int, str, str]:
+def _order(revision: Revision) -> tuple[int, str, str]:
     return revision_number(revision), revision.metadata.creation_timestamp or "", revision.name
 
 

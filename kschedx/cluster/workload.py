@@ -12,10 +12,9 @@ from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import EVERYTHING, Selector
 from kschedx.api.words import agree, format_count, join_names
-from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.replicaset import ReplicaSet
-from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.api.workloads.workload import PodOwner, Rollable, Workload
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.ownership import (
     Owner,
@@ -130,8 +129,7 @@ def _state(
 
 def _lacks_surge_pod(snapshot: Snapshot, workload: Workload, pods: Sequence[Pod]) -> bool:
     """Return whether a DaemonSet has a pod on each node, but its replacement is refused."""
-    is_rolling = isinstance(workload, DaemonSet) and workload.has_pods_to_update
-    return is_rolling and any(_recorded_failures(snapshot, workload, pods))
+    return workload.has_pods_to_update and any(_recorded_failures(snapshot, workload, pods))
 
 
 def _current(
@@ -208,7 +206,7 @@ def _suspects(
                 top = cron_job_of(item, snapshot) or (item, *controllers(item, snapshot))[-1]
                 found.setdefault(Owner.of(top), top)
     for cron in snapshot.all(CronJob).values():
-        labels = cron.spec.job_template.spec.template.metadata.labels
+        labels = cron.template.metadata.labels
         is_asked = namespace in (None, cron.namespace) and selector.matches(labels)
         if is_asked and latest_event(snapshot, cron, FAILED_CREATE):
             found.setdefault(Owner.of(cron), cron)
@@ -333,7 +331,7 @@ def cron_job_of(item: Object, snapshot: Snapshot) -> CronJob | None:
     return stored or CronJob(metadata=ObjectMeta(owner.name, owner.namespace))
 
 
-def jobs_of(cron: CronJob, snapshot: Snapshot) -> list[Job]:
+def jobs_of(cron: PodOwner, snapshot: Snapshot) -> list[Job]:
     """Return the Jobs of a CronJob, the oldest first."""
     jobs = (job for job in snapshot.all(Job).values() if owner_of(job.metadata) == Owner.of(cron))
     return sorted(jobs, key=lambda job: (job.metadata.creation_timestamp or "", job.name))

@@ -11,8 +11,7 @@ from kschedx.api.pod import FAILED, Pod
 from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
 from kschedx.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
 from kschedx.api.words import agree, few_names, format_count, join_names
-from kschedx.api.workloads.job import CronJob, Job, JobStatus
-from kschedx.api.workloads.workload import Workload
+from kschedx.api.workloads.workload import PodOwner, Workload
 from kschedx.cluster.claims import class_of
 from kschedx.cluster.clock import CONTROLLER_SECONDS, age_of
 from kschedx.cluster.events import events_of
@@ -62,11 +61,11 @@ def _is_unseen(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
         return False
     if item.observed_generation or pods or item.conditions or revisions_of(item, snapshot):
         return False
-    if isinstance(item, Job):
+    if item.runs_to_completion:
         original = snapshot.original(item)
         # A saved Job has no startTime, so only its events show that it was seen and refused.
         is_known = original is not None or snapshot.read(Event, item.namespace)
-        is_blank = item.status == JobStatus() and not value_at(original, "status.startTime")
+        is_blank = not any(item.run_counts) and not value_at(original, "status.startTime")
         return is_known and is_blank and bool(item.replicas)
     if item.one_per_node:  # older snapshots lack its observedGeneration
         events = events_of(snapshot, item)
@@ -127,7 +126,8 @@ def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> s
     """Return a clause on why a workload lacks pods, although none is refused."""
     if names := [pod.name for pod in pods if pod.terminating and not pod.terminal]:
         return f"{few_names(names)} {agree(len(names), 'has', 'have')} not stopped yet"
-    if isinstance(item, Job | CronJob) and any(pod.status.phase == FAILED for pod in pods):
+    is_job = isinstance(item, PodOwner) and item.runs_to_completion
+    if is_job and any(pod.status.phase == FAILED for pod in pods):
         return "a pod has failed, and a Job pauses before its next attempt"
     if not snapshot.read(Pod, item.namespace):
         return "they are not among the objects that were read"
@@ -155,7 +155,7 @@ def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:
     """Return a clause on the state of any object whose pods all have started."""
     count, fault = len(living(pods)), fault_of(item, cluster)
     some = format_count(count, "pod")
-    if isinstance(item, Job) and item.has_ended:
+    if isinstance(item, Workload) and item.has_ended:
         return f"it has ended, and {fault.state}" if fault else "it has ended"
     if isinstance(item, Workload):
         old = len(outdated(item, pods, cluster.snapshot))

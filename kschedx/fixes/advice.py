@@ -9,7 +9,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import agree, as_sentence, best_names, few_names
 from kschedx.cluster.names import top_workload_name
-from kschedx.cluster.ownership import template_owner
+from kschedx.cluster.ownership import pod_owner_kind, template_owner
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.operators import MAY_NEED_DELETION
@@ -267,7 +267,7 @@ def _follow_ups(fix: Fix, words: Wording, *, new: bool) -> Iterator[str]:
             stays = "may not be" if step.command.endswith(IF_FOUND) else "is not"
             yield f"Then delete the pod, which {stays} replaced by itself."
         if target is not None and step.command and target.kind in _RECREATED and not new:
-            is_cron = target.kind == "CronJob"
+            is_cron = pod_owner_kind(target.kind).runs_on_schedule
             yield _NEXT_RUN if is_cron else f"This recreates {_RECREATED[target.kind]}."
         if step.command and step.patch and step.patch[0]["path"].startswith(CLAIM_TEMPLATES):
             yield "This recreates the StatefulSet with --cascade=orphan, so its pods keep running."

@@ -16,7 +16,6 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.words import agree, format_count, join_names
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.device_claims import device_claim_name
@@ -403,10 +402,9 @@ def _fewer_replicas_harm(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -
     if operated is not None and not operated.known.scales_down:
         yield f"the operator of {operated} refuses to scale down, and then applies no other change"
     owner = template_owner(pod, cluster.snapshot)
-    if not isinstance(owner, StatefulSet):
+    if owner is None or owner.claim_retention is None:
         return
-    policy = owner.spec.persistent_volume_claim_retention_policy
-    if operated is not None or (policy is not None and policy.when_scaled == "Delete"):
+    if operated is not None or owner.claim_retention.when_scaled == "Delete":
         used = [
             key
             for replica in pods_of(cluster.snapshot, owner)

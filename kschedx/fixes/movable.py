@@ -9,8 +9,6 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record, cached_property
 from kschedx.api.release import Release
-from kschedx.api.workloads.job import Job
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, Workload
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
@@ -79,7 +77,8 @@ class Movable(Record, dict=True):
         if not comes_back or view.terminating or is_one_per_node(pod):
             return False
         owner, budgets = next(iter(controllers(pod, snapshot)), None), self._budgets.of(pod)
-        job = next((each for each in owners_of(pod, snapshot) if isinstance(each, Job)), None)
+        workloads = (each for each in owners_of(pod, snapshot) if isinstance(each, Workload))
+        job = next((each for each in workloads if each.runs_to_completion), None)
         allowed = (snapshot.all(PodDisruptionBudget)[k].status.disruptions_allowed for k in budgets)
         return not (
             (owner is not None and owner.template.spec.node_name)
@@ -90,7 +89,7 @@ class Movable(Record, dict=True):
             or not all(allowed)
             or _workload(pod, self.cluster) == _workload(self.waiting.pod, self.cluster)
             or group_clause([pod.key], snapshot)
-            or (job is not None and job.status.failed >= job.spec.backoff_limit)
+            or (job is not None and job.is_out_of_retries)
             or (owner is not None and pod.key in self._lost(owner))
         )
 
@@ -128,7 +127,7 @@ def _not_replaced(owner: Workload, cluster: ClusterView) -> Collection[str]:
     is_refused = any(refusals(next_pod_of(owner, admission), admission, owner))
     if waits_in_order or is_over_quota or is_refused:
         return {pod.key for pod in pods}
-    newest = owner.status.update_revision if isinstance(owner, StatefulSet) else ""
+    newest = owner.newest_revision
     return {pod.key for pod in pods if newest and pod.labels.get(REVISION_LABEL, newest) != newest}
 
 

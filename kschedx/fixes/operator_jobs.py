@@ -5,6 +5,7 @@ from typing import ClassVar, Self
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.cluster.claims import claim_name
+from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.compared_operators import COMPARED, Additions
 from kschedx.ecosystem.operators import MAY_NEED_DELETION
@@ -28,7 +29,7 @@ class RecreateJob(Edit):
     @classmethod
     def of(cls, pod: Pod, snapshot: Snapshot) -> Self | None:
         job = pod.metadata.controller
-        top = operator_of_pod(pod, snapshot) if job and job.kind == "Job" else None
+        top = operator_of_pod(pod, snapshot) if workload_kind(job).runs_to_completion else None
         if not (job and top) or top.known.then not in ("", MAY_NEED_DELETION):
             return None
         jobs = COMPARED.get((top.group, top.kind), Additions()).jobs

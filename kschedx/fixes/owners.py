@@ -5,7 +5,7 @@ from typing import Final
 from kschedx.api.meta import Object, OwnerReference
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
-from kschedx.api.workloads.named_pods import copies_of_resources
+from kschedx.api.workloads.named_pod import copies_of_resources
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.ecosystem.deploy_tools import Deliverer, deliverer_of

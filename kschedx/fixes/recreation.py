@@ -9,6 +9,7 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.storage import BETA_CLASS, SELECTED_NODE, PersistentVolumeClaim
 from kschedx.api.workloads.job import CronJob, Job
+from kschedx.api.workloads.workload import PodOwner, Workload, runs_on_schedule
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import Owner, owner_of, pods_of, template_of
 from kschedx.cluster.references import ObjectIdentity
@@ -48,11 +49,11 @@ def recreatable(target: ObjectIdentity, pod: Pod, snapshot: Snapshot) -> Object 
 def _loses_nothing(item: Object, snapshot: Snapshot) -> bool:
     """Return whether none of the work of a pod or Job has begun, and no data is deleted with it."""
     pods = [item] if isinstance(item, Pod) else []
-    if isinstance(item, Job):
+    if isinstance(item, Workload) and item.runs_to_completion:
         pods = list(pods_of(snapshot, item))
-        if item.has_ended or item.status.succeeded or (item.status.active and not pods):
+        if item.has_ended or item.run_counts.succeeded or (item.run_counts.active and not pods):
             return False
-    owners = {member.metadata.uid for member in (item, *pods) if not isinstance(member, CronJob)}
+    owners = {member.metadata.uid for member in (item, *pods) if not runs_on_schedule(member)}
     ephemeral = {
         claim_name(pod, volume) for pod in pods for volume in pod.spec.volumes if volume.ephemeral
     }
@@ -66,14 +67,12 @@ def _loses_nothing(item: Object, snapshot: Snapshot) -> bool:
 
 def written_spec(item: Object) -> PodSpec:
     """Return the pod spec in the manifest of a pod, a workload or a CronJob."""
-    if isinstance(item, CronJob):
-        return item.spec.job_template.spec.template.spec
-    return template_of(item).spec
+    return (item.template if isinstance(item, PodOwner) else template_of(item)).spec
 
 
 def recreate_command(item: Object, patch: Sequence[Operation], snapshot: Snapshot) -> str:
     """Return the command that patches a pod, a Job or a CronJob, and replaces what is stuck."""
-    if not isinstance(item, CronJob):
+    if not runs_on_schedule(item):
         computed = _COMPUTED_IN_POD if isinstance(item, Pod) else _COMPUTED_IN_JOB
         named = item.kind_name.lower(), item.name, "-n", item.namespace
         return replace_command(named, patch, computed) if _loses_nothing(item, snapshot) else ""

@@ -17,7 +17,7 @@ from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
 from kschedx.api.workloads.job import CronJob
-from kschedx.api.workloads.named_pods import NamedPods
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.pod_creation import CreationRefusal, admit_pod, next_pod_of, refusals
@@ -103,18 +103,18 @@ class Applied(Record, dict=True):
             live = self.world.store.pods.get(key_of(target.item))
             return [] if live is None else [live]
         pods = self.world.store.pods_of_workload(target.owner)
-        if isinstance(target.item, NamedPods) and target.before is None:
+        if target.workload and target.workload.named_pods and target.before is None:
             # The resource may own running pods too, which are no part of this workload.
-            names = {pod.name for pod in target.item.pods}
+            names = {pod.name for pod in target.workload.named_pods}
             return [live for live in pods if live.pod.name in names]
         return pods
 
     def refused_pods(self, target: CheckTarget, message: str) -> Iterator[str]:
         """Yield the names of an operator's pods that the API server rejects with this message."""
         item = target.item
-        if isinstance(item, NamedPods) and target.shown in self.refused:
+        if isinstance(item, Workload) and item.named_pods and target.shown in self.refused:
             admission = Admission(self.with_non_workloads, self.control_plane.server)
-            for pod in item.pods:
+            for pod in item.named_pods:
                 why = refusals(next_pod_of(item, admission, pod.template), admission, item)
                 if any(refusal.message == message for refusal in why):
                     yield pod.name

@@ -14,10 +14,10 @@ from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, StorageClass
 from kschedx.api.words import agree, join_names
-from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.kruise import IN_PLACE
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Calendar
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.references import ObjectName
@@ -175,15 +175,15 @@ class Delivery(Record, dict=True):
             and base.get(type(target.before), key_of(target.before)) is None
         )
 
-    def earlier_run(self, hook: Hook) -> Job | None:
+    def earlier_run(self, hook: Hook) -> Workload | None:
         """Return the finished Job that is left from an earlier run of the hook.
 
         Return None if there is no such Job, or if the hook's delete policy removes it.
         """
         job = self.before.get(type(hook.item), key_of(hook.item))
-        if not hook.keeps_earlier_run or not isinstance(job, Job) or job.status.active:
+        if not hook.keeps_earlier_run or not isinstance(job, Workload) or job.run_counts.active:
             return None
-        return job if job.status.succeeded or job.status.failed else None
+        return job if job.run_counts.succeeded or job.run_counts.failed else None
 
     def notes(self) -> Iterator[str]:
         """Yield notes on the deleted objects and on workloads that are assumed to be unchanged."""

@@ -193,14 +193,14 @@ def _submitted(applied: Applied, snapshot: Snapshot) -> Iterator[_Submitted]:
     """Yield the pods and workloads of the manifests that Kueue would put in a queue."""
     manifests = applied.delivery.manifests
     enabled = (kueue_settings(snapshot) or api.KueueSettings()).integrations.frameworks
-    crons = {(c.namespace, c.name): c.spec.job_template.metadata for c in manifests.cron_jobs}
+    crons = {ObjectName.of(c): c.spec.job_template.metadata for c in manifests.cron_jobs}
     for target in applied.targets:
         name, item, workload = target.shown, target.item, target.workload
         integration, is_job = integration_of(name.kind), integration_of(item.kind_name).suspends
         is_enabled = not enabled or integration.framework in enabled
         if not (integration.framework and is_enabled) or (target.before and name.kind == "Pod"):
             continue
-        stated = crons[name.namespace, name.name] if name.kind == "CronJob" else item.metadata
+        stated = crons.get(name, item.metadata)
         if is_job and workload and target.before:
             if not workload.suspended:
                 continue  # it has been admitted, and does not run again

@@ -18,7 +18,8 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import Record, field, replace
 from kschedx.api.validation import InvalidField
 from kschedx.api.words import few_names, join_names
-from kschedx.api.workloads.named_pods import NamedPod, NamedPods
+from kschedx.api.workloads.named_pod import NamedPod
+from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.operated.additions import overriding_fields, unknown_additions
 from kschedx.cluster.operated.places import Place, ResourceField

@@ -11,7 +11,6 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.selectors import SelectorError, parse
 from kschedx.api.storage import SHARED_MODES, PersistentVolumeClaim
-from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.workload import Rollable, as_rollable
 from kschedx.cluster.ownership import replicas_of, template_of
 from kschedx.cluster.references import ObjectName
@@ -231,7 +230,7 @@ def _may_overlap(old: Rollable, new: Rollable, delivery: Delivery) -> bool:
 
     On one node, both could write to a ReadWriteOnce claim. No simulation shows that damage.
     """
-    if not new.replaces_pods or (isinstance(new, Deployment) and new.recreates):
+    if not new.replaces_pods or new.recreates:
         return False
     claims = delivery.manifests.written if delivery.before.assumed_nodes else delivery.before
     shared = _claims_of(old) & _claims_of(new)

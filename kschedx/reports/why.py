@@ -13,7 +13,7 @@ from kschedx.api.words import (
     format_count,
     join_names,
 )
-from kschedx.cluster.ownership import workload_kind
+from kschedx.cluster.ownership import pod_owner_kind, workload_kind
 from kschedx.cluster.surroundings import AlsoReported
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
@@ -276,7 +276,8 @@ class WhyReport(Report, kw_only=True):
             yield begin_sentence(diagnosis.reason)
         fixes = self.featured.fixes if self.featured is not None else None
         steps = (step for fix in (fixes.items if fixes else ()) for step in fix.steps)
-        if any(s.command and s.target and s.target.kind == "CronJob" for s in steps):
+        targets = (step.target for step in steps if step.command and step.target)
+        if any(pod_owner_kind(target.kind).runs_on_schedule for target in targets):
             return  # that fix deletes the waiting Jobs itself
         for fix in state.fixes.items[:1]:
             if fix.commands and self.creation_fixes is not None:

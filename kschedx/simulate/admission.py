@@ -6,7 +6,6 @@ from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import replace
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
-from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import REVISION_LABEL, Workload
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import (
@@ -77,7 +76,7 @@ class SimulatedAdmission:
     def refusal(self, pod: PodView, owner: Owner | None) -> CreationRefusal | None:
         """Return the first reason why the API server refuses a new pod, if there is one."""
         item = self._store.workloads.get(owner) if owner is not None else None
-        if isinstance(item, ReplicaSet):
+        if item is not None and item.holds_one_revision:
             item = self._store.workloads.get(self._store.top_owner(Owner.of(item)))
         revision = owner, id(item), pod.pod.labels.get(REVISION_LABEL)
         if revision not in self._accepted:

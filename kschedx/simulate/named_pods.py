@@ -9,7 +9,8 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import replace
 from kschedx.api.release import Release
-from kschedx.api.workloads.named_pods import NamedPod, NamedPods
+from kschedx.api.workloads.named_pod import NamedPod
+from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.accounting import Accounting

@@ -15,7 +15,7 @@ from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.workloads.replicaset import ReplicaSet
-from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.api.workloads.revision import Revision
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, Workload
 from kschedx.cluster.events import Reported
 from kschedx.cluster.named_objects import NAMED, names_in
@@ -94,9 +94,7 @@ class Refusals:
             name = names_in(template_of(source).spec, source, now)[refusal.code]
             if name is not None:
                 return refusal if name == refusal.name else None
-        is_revision = (
-            isinstance(source, ReplicaSet | ControllerRevision) and Owner.of(source) != owner
-        )
+        is_revision = isinstance(source, Revision) and Owner.of(source) != owner
         if is_revision and refusal.about == NO_REPLICA_SET:
             return None
         if refusal.code == WEBHOOK_FAILS:
@@ -111,7 +109,7 @@ class Refusals:
     def _differs(self, stored: Workload, source: Object, *, is_revision: bool) -> bool:
         """Return whether a template differs from the reported one by more than a restart."""
         template = template_of(source)
-        if is_revision and isinstance(source, ReplicaSet | ControllerRevision):
+        if is_revision and isinstance(source, Revision):
             changes = changes_since(source, stored, self._snapshot)
         elif has_unseen_change(stored) or CHANGED_FIELDS in template.metadata.annotations:
             return True
@@ -152,7 +150,7 @@ class Refusals:
         sets = [
             revision
             for revision in revisions_of(stored, self._snapshot)
-            if isinstance(revision, ReplicaSet)
+            if isinstance(revision, Workload)  # only these create pods, and so report refusals
         ]
         reporters = [
             replica_set

@@ -7,7 +7,6 @@ from collections.abc import Iterable, Mapping
 
 from kschedx.api.meta import kind_name
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import Owner, owner_of
@@ -72,7 +71,7 @@ class ObjectStore:
 
     def put_workload(self, item: Workload) -> None:
         owner = Owner.of(item)
-        parent = owner_of(item.metadata) if isinstance(item, ReplicaSet) else None
+        parent = owner_of(item.metadata) if item.holds_one_revision else None
         if parent is not None and owner not in self.workloads:
             self._replica_sets[parent] = (*self.replica_sets_of(parent), owner)
         self.workloads[owner] = item

@@ -49,9 +49,9 @@ from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.leaderworkerset import LeaderWorkerSet
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
-from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.api.workloads.revision import ControllerRevision, Revision
 from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.api.workloads.workload import PodOwner, Rollable, Workload
 from kschedx.ecosystem.operators import OWNER_KINDS
 from kschedx.snapshot.custom_resources import TYPES
 
@@ -244,7 +244,7 @@ WORKLOADS: Final = tuple(
     )
 )
 """The kinds that create pods, in the order in which messages name them."""
-POD_OWNERS: Final[tuple[type[Object], ...]] = (*WORKLOADS, CronJob)
+POD_OWNERS: Final[tuple[type[PodOwner], ...]] = (*WORKLOADS, CronJob)
 WORKLOADS_BY_NAME: Final = {kind.kind_name: kind for kind in WORKLOADS}
 ROLLED_OUT: Final = tuple(kind.type for kind in ALL if issubclass(kind.type, Rollable))
 """The kinds that roll out a changed pod template."""
@@ -284,7 +284,7 @@ _BY_WORD: Final[dict[str, Kind]] = {
 
 def keeps_original(item: Object) -> bool:
     """Return False for a ReplicaSet without pods, as a cluster may have ten for each Deployment."""
-    return not isinstance(item, ReplicaSet) or item.replicas > 0
+    return not (isinstance(item, Revision) and item.owns_pods) or item.replicas > 0
 
 
 def kind_of(api_version: str, kind: str) -> Kind | None:

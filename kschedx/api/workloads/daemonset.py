@@ -73,6 +73,9 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
         unavailable = scaled_value(rolling.max_unavailable, nodes, default=default, round_up=True)
         return RolloutLimits(surge, unavailable if surge or unavailable else 1)
 
+    def max_unavailable_of(self, pods: int) -> int:
+        return self.limits(pods).max_unavailable
+
     @property
     def _surges(self) -> bool:
         rolling = self.spec.update_strategy.rolling_update
@@ -109,7 +112,7 @@ class DaemonSet(Rollable, frozen=True, kw_only=True):
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
         nodes = max(self.desired_pods, ready + 1)
-        return nodes - self.limits(nodes).max_unavailable
+        return nodes - self.max_unavailable_of(nodes)
 
     def one_pod_at_a_time(self) -> Self:
         rolling = RollingUpdateDaemonSet(max_unavailable=1, max_surge=0)

@@ -6,10 +6,10 @@ Differences: a CronJob's schedule is not read.
 
 from typing import ClassVar
 
-from kschedx.api.meta import LabelSelector, Object, ObjectMeta, Struct
+from kschedx.api.meta import LabelSelector, ObjectMeta, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate
-from kschedx.api.workloads.workload import Workload, WorkloadCondition
+from kschedx.api.workloads.workload import PodOwner, RunCounts, Workload, WorkloadCondition
 
 
 class JobSpec(Struct, frozen=True):
@@ -44,6 +44,14 @@ class Job(Workload, frozen=True, kw_only=True):
         return any(c.type in ("Complete", "Failed") and c.status == "True" for c in self.conditions)
 
     @property
+    def run_counts(self) -> RunCounts:
+        return RunCounts(self.status.active, self.status.succeeded, self.status.failed)
+
+    @property
+    def is_out_of_retries(self) -> bool:
+        return self.status.failed >= self.spec.backoff_limit
+
+    @property
     def desired_pods(self) -> int:
         return 0 if self.has_ended else self.parallel_pods(self.status.succeeded)
 
@@ -69,5 +77,12 @@ class CronJobSpec(Struct, frozen=True):
     job_template: JobTemplate = JobTemplate()
 
 
-class CronJob(Object, frozen=True, kw_only=True):
+class CronJob(PodOwner, frozen=True, kw_only=True):
     spec: CronJobSpec = CronJobSpec()
+
+    runs_to_completion: ClassVar[bool] = True
+    runs_on_schedule: ClassVar[bool] = True
+
+    @property
+    def template(self) -> PodTemplate:
+        return self.spec.job_template.spec.template

@@ -43,13 +43,6 @@ _LEADER: Final = ("leaderWorkerTemplate", "leaderTemplate")
 _WORKER: Final = ("leaderWorkerTemplate", "workerTemplate")
 
 
-def stateful_set_selector(pod: Pod) -> dict[str, str]:
-    """Return the selector of the StatefulSet that owns a simulated pod of a LeaderWorkerSet."""
-    is_leader = pod.labels.get(WORKER_INDEX_LABEL) == "0"
-    keys = NAME_LABEL, WORKER_INDEX_LABEL if is_leader else GROUP_INDEX_LABEL
-    return {key: pod.labels[key] for key in keys if key in pod.labels}
-
-
 class LeaderWorkerTemplate(Struct, frozen=True):
     leader_template: PodTemplate | None = None
     worker_template: PodTemplate = PodTemplate()
@@ -99,12 +92,16 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
     }
 
     @property
-    def size(self) -> int:
-        """The number of pods in a group, including its leader."""
+    def group_size(self) -> int:
         return max(self.spec.leader_worker_template.size or 1, 1)
 
+    @staticmethod
+    def member_selector(pod: Pod) -> dict[str, str]:
+        is_leader = pod.labels.get(WORKER_INDEX_LABEL) == "0"
+        keys = NAME_LABEL, WORKER_INDEX_LABEL if is_leader else GROUP_INDEX_LABEL
+        return {key: pod.labels[key] for key in keys if key in pod.labels}
+
     def restarts_group(self, *, starting: bool) -> bool:
-        """Return whether the loss of a worker restarts its group, which may have Pending pods."""
         policy = self.spec.leader_worker_template.restart_policy
         if policy in ("", "RecreateGroupOnPodRestart"):
             return not (starting and RECREATE_AFTER_START in self.metadata.annotations)
@@ -115,7 +112,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         stated = self.spec.leader_worker_template
         template = (None if position else stated.leader_template) or stated.worker_template
         # As upstream's templates do, it carries the size, so that a new size is a new template.
-        annotations = {**template.metadata.annotations, _SIZE: str(self.size)}
+        annotations = {**template.metadata.annotations, _SIZE: str(self.group_size)}
         return replace(template, metadata=replace(template.metadata, annotations=annotations))
 
     def _with_template_at(self, position: int, template: PodTemplate) -> Self:
@@ -134,7 +131,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         if self.spec.leader_worker_template.leader_template is None:
             return (1,)
         if self.for_leader is None:
-            return (1, 0) if self.size > 1 else (0, 1)
+            return (1, 0) if self.group_size > 1 else (0, 1)
         return (0,) if self.for_leader else (1,)
 
     def for_pod(self, pod: Pod) -> Self:
@@ -181,7 +178,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def desired_pods(self) -> int:
-        return self.replicas * self.size
+        return self.replicas * self.group_size
 
     def expected_pods(self, covered: Iterable[Pod]) -> int:
         # The budget adds up the StatefulSets of its pods: the leaders', and one for each group.
@@ -191,7 +188,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
             else pod.labels.get(GROUP_INDEX_LABEL, "")
             for pod in covered
         }
-        return sum(self.replicas if group is None else self.size - 1 for group in sets)
+        return sum(self.replicas if group is None else self.group_size - 1 for group in sets)
 
     @property
     def replaces_waiting_pods(self) -> bool:
@@ -226,7 +223,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
         )
 
     def ready_pods_kept(self, ready: int, pending_ordinal: int | None) -> int:
-        return (self.replicas - self.limits.max_unavailable) * self.size
+        return (self.replicas - self.limits.max_unavailable) * self.group_size
 
     @property
     def strategy(self) -> object:
@@ -234,7 +231,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def strategy_summary(self) -> str:
-        groups, limits = f"{format_count(self.replicas, 'group')} of {self.size}", self.limits
+        groups, limits = f"{format_count(self.replicas, 'group')} of {self.group_size}", self.limits
         return f"{groups}, surge {limits.max_surge}, unavailable {limits.max_unavailable}"
 
     @property
@@ -248,7 +245,7 @@ class LeaderWorkerSet(Scalable, Rollable, frozen=True, kw_only=True):
 
     @property
     def surge_pods(self) -> int:
-        return self.limits.max_surge * self.size
+        return self.limits.max_surge * self.group_size
 
     def validate(self) -> Iterator[InvalidField]:
         size = self.spec.leader_worker_template.size

@@ -7,55 +7,11 @@ from collections.abc import Callable, Collection
 from typing import ClassVar, Self
 
 from kschedx.api.change import carry_over
-from kschedx.api.meta import LabelSelector, OwnerReference, StringMap, Struct, kind_name
-from kschedx.api.pod import Container, PodSpec, PodTemplate
+from kschedx.api.meta import LabelSelector, OwnerReference, kind_name
+from kschedx.api.pod import PodTemplate
 from kschedx.api.record import replace
+from kschedx.api.workloads.named_pod import NamedPod
 from kschedx.api.workloads.workload import Rollable
-
-
-def copies_of_resources(spec: PodSpec, container: Container) -> tuple[str, ...]:
-    """Return the names of the init containers, except sidecars, with a container's resources."""
-    stated = container.resources
-    steps = (
-        c for c in spec.init_containers if not c.restartable and (stated.requests or stated.limits)
-    )
-    return tuple(step.name for step in steps if step.resources == stated)
-
-
-def with_copied_resources(old: PodSpec, new: PodSpec) -> PodSpec:
-    """Give a container's new resources to the init containers that have its old ones."""
-    resources = {container.name: container.resources for container in new.containers}
-    for container in (previous for previous in old.containers if previous.name in resources):
-        now, names = resources[container.name], copies_of_resources(new, container)
-        followed = (
-            replace(c, resources=now) if c.name in names else c for c in new.init_containers
-        )
-        new = replace(new, init_containers=tuple(followed))
-    return new
-
-
-class NamedPod(Struct, frozen=True):
-    """A pod that keeps its name and its claims when it is replaced."""
-
-    name: str
-    controller: OwnerReference
-    """The pod's direct owner, such as a StrimziPodSet, a StatefulSet or the custom resource."""
-    labels: StringMap
-    """The labels of the running pod, which show its role."""
-    template: PodTemplate
-    """What its replacement is made from: its StatefulSet's template, or else the pod itself."""
-    selected: bool = True
-    """Whether a change of the workload applies to this pod."""
-    init_containers_follow: bool = False
-    """Whether init containers with the same resources as a container get its new ones too."""
-
-    def with_template(self, template: PodTemplate) -> Self:
-        """Return a copy with another template, and with the fields that follow from it."""
-        old, new = self.template.spec, template.spec
-        if new.priority_class_name != old.priority_class_name and new.priority == old.priority:
-            new = replace(new, priority=None, preemption_policy=None)  # the old class's values
-        new = with_copied_resources(old, new) if self.init_containers_follow else new
-        return replace(self, template=replace(template, spec=new))
 
 
 class NamedPods(Rollable, frozen=True, kw_only=True):
@@ -123,6 +79,14 @@ class NamedPods(Rollable, frozen=True, kw_only=True):
         kept = (pod for pod in self.pods if pod.name not in of_set or pod.name in names)
         added = (replace(model, name=name) for name in names if name not in of_set)
         return replace(self, pods=(*kept, *added))
+
+    @property
+    def named_pods(self) -> tuple[NamedPod, ...]:
+        return self.pods
+
+    @property
+    def deletes_pods_of_members(self) -> bool:
+        return self.deletes_pods
 
     @property
     def members(self) -> tuple[OwnerReference, ...]:

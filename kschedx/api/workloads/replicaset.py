@@ -5,6 +5,7 @@ from typing import ClassVar
 from kschedx.api.meta import LabelSelector, StringMap, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import Pod, PodTemplate
+from kschedx.api.workloads.revision import Revision
 from kschedx.api.workloads.workload import Scalable, Templated, WorkloadCondition
 
 
@@ -22,12 +23,15 @@ class ReplicaSetStatus(Struct, frozen=True):
     conditions: tuple[WorkloadCondition, ...] = ()
 
 
-class ReplicaSet(Scalable, Templated, frozen=True, kw_only=True):
+class ReplicaSet(Scalable, Templated, Revision, frozen=True, kw_only=True):
     spec: ReplicaSetSpec = ReplicaSetSpec()
     status: ReplicaSetStatus = ReplicaSetStatus()
 
     recreates_deleted_pods: ClassVar[bool] = True
     has_anonymous_pods: ClassVar[bool] = True
+    holds_one_revision: ClassVar[bool] = True
+    reports_refused_pods: ClassVar[bool] = True
+    owns_pods: ClassVar[bool] = True
 
     def is_template_current_for(self, pod: Pod) -> bool:
         return True  # a Deployment creates a new ReplicaSet for each template

@@ -1,11 +1,29 @@
-"""ControllerRevision: a stored pod template of a StatefulSet or DaemonSet.
+"""The revisions of workloads: their base class, and ControllerRevision.
 
 Upstream: api/apps/v1 (v1.35.4).
 """
 
+from typing import ClassVar
+
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.pod import PodTemplate
+
+
+class Revision(Object, frozen=True, kw_only=True):
+    """A stored pod template of a workload: a ReplicaSet or a ControllerRevision."""
+
+    owns_pods: ClassVar[bool] = False
+    """Whether its pods belong to it. If not, they belong to the workload, and a label names it."""
+
+    @property
+    def template(self) -> PodTemplate:
+        raise NotImplementedError
+
+    @property
+    def replicas(self) -> int:
+        """The number of pods that the revision itself asks for."""
+        return 0
 
 
 class RevisionSpec(Struct, frozen=True):
@@ -16,6 +34,12 @@ class RevisionData(Struct, frozen=True):
     spec: RevisionSpec = RevisionSpec()
 
 
-class ControllerRevision(Object, frozen=True, kw_only=True):
+class ControllerRevision(Revision, frozen=True, kw_only=True):
+    """A revision of a workload without ReplicaSets, such as a StatefulSet or DaemonSet."""
+
     revision: Int64 = 0
     data: RevisionData = RevisionData()
+
+    @property
+    def template(self) -> PodTemplate:
+        return self.data.spec.template or PodTemplate()

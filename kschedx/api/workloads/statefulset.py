@@ -11,7 +11,13 @@ from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.strategy import ON_DELETE, RECREATE, ROLLING_UPDATE, validate_type
-from kschedx.api.workloads.workload import REVISION_LABEL, Rollable, Scalable, WorkloadCondition
+from kschedx.api.workloads.workload import (
+    REVISION_LABEL,
+    ClaimRetentionPolicy,
+    Rollable,
+    Scalable,
+    WorkloadCondition,
+)
 
 RECREATE_GATE: Final = "StatefulSetRecreateStrategy"
 
@@ -28,11 +34,6 @@ class StatefulSetUpdateStrategy(Struct, frozen=True):
 
 class StatefulSetOrdinals(Struct, frozen=True):
     start: Int32 = 0
-
-
-class ClaimRetentionPolicy(Struct, frozen=True):
-    when_deleted: str = ""
-    when_scaled: str = ""
 
 
 class StatefulSetSpec(Struct, frozen=True):
@@ -68,11 +69,20 @@ class StatefulSet(Scalable, Rollable, frozen=True, kw_only=True):
     other_strategies: ClassVar[tuple[str, ...]] = (ON_DELETE, RECREATE)
     """The types of update strategy besides RollingUpdate, if their feature gates are on."""
     has_ordinals: ClassVar[bool] = True
+    numbers_pods_in_sequence: ClassVar[bool] = True
     recreates_deleted_pods: ClassVar[bool] = True
 
     @property
     def claim_templates(self) -> tuple[PersistentVolumeClaimTemplate, ...]:
         return self.spec.volume_claim_templates
+
+    @property
+    def claim_retention(self) -> ClaimRetentionPolicy:
+        return self.spec.persistent_volume_claim_retention_policy or ClaimRetentionPolicy()
+
+    @property
+    def newest_revision(self) -> str:
+        return self.status.update_revision
 
     @property
     def creates_pods_in_order(self) -> bool:

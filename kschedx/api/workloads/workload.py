@@ -9,7 +9,7 @@ declares them. How a kind behaves over time is defined in `simulate/controllers/
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
-from typing import Any, ClassVar, Final, Self, TypeVar
+from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
 
 from kschedx.api.meta import LabelSelector, Object, OwnerReference, Struct
 from kschedx.api.numbers import Int64
@@ -20,6 +20,7 @@ from kschedx.api.selectors import SelectorError, parse
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.kruise import IN_PLACE_ONLY, validate_in_place_only
+from kschedx.api.workloads.named_pod import NamedPod
 from kschedx.api.workloads.strategy import RolloutLimits, StrategyChange
 
 T = TypeVar("T")
@@ -33,6 +34,14 @@ RESTART_ANNOTATION: Final = "kschedx.io/touched"
 """The pod template annotation that is set to start a rollout. It has no effect on scheduling."""
 
 
+class RunCounts(NamedTuple):
+    """The numbers of a Job's pods in each state."""
+
+    active: int = 0
+    succeeded: int = 0
+    failed: int = 0
+
+
 class WorkloadCondition(Struct, frozen=True):
     type: str = ""
     status: str = ""
@@ -42,15 +51,36 @@ class WorkloadCondition(Struct, frozen=True):
     observed_generation: Int64 = 0
 
 
-class Workload(Object, frozen=True, kw_only=True):
+class ClaimRetentionPolicy(Struct, frozen=True):
+    when_deleted: str = ""
+    when_scaled: str = ""
+
+
+class PodOwner(Object, frozen=True, kw_only=True):
+    """An object with a pod template: a workload, or a CronJob, whose pods belong to its Jobs."""
+
+    runs_to_completion: ClassVar[bool] = False
+    """Whether the pods end by themselves, as those of a Job do."""
+    runs_on_schedule: ClassVar[bool] = False
+    """Whether it creates a Job for each run, so that a changed template applies to the next one."""
+
+    @property
+    def template(self) -> PodTemplate:
+        raise NotImplementedError
+
+
+class Workload(PodOwner, frozen=True, kw_only=True):
     """An object whose controller creates pods from a template."""
 
     one_per_node: ClassVar[bool] = False
     """Whether the workload runs one pod on each of its nodes, as a DaemonSet does."""
-    runs_to_completion: ClassVar[bool] = False
-    """Whether the pods end by themselves, as those of a Job do."""
     has_ordinals: ClassVar[bool] = False
     """Whether the pods are numbered and keep their names, as those of a StatefulSet do."""
+    numbers_pods_in_sequence: ClassVar[bool] = False
+    """Whether it names its pods NAME-0, NAME-1 and so on, and scales and updates them by number.
+
+    The numbers of a LeaderWorkerSet and of an operator's pods form several sequences.
+    """
     recreates_deleted_pods: ClassVar[bool] = False
     """Whether the controller always replaces a deleted pod that it owns directly.
 
@@ -60,6 +90,10 @@ class Workload(Object, frozen=True, kw_only=True):
     """Whether answers count the pods that it owns directly, since their names mean nothing."""
     uses_replica_sets: ClassVar[bool] = False
     """Whether the pods belong to ReplicaSets of the workload, as those of a Deployment do."""
+    holds_one_revision: ClassVar[bool] = False
+    """Whether it runs one revision of its controller, if it has one, as a ReplicaSet does."""
+    reports_refused_pods: ClassVar[bool] = False
+    """Whether a condition says why a pod that it owns directly was refused, not only an event."""
     compares_amounts: ClassVar[bool] = False
     """Whether quantities in pod templates are compared by value, so that 1Ki equals 1024."""
     immutable_fields: ClassVar[tuple[str, ...]] = ()
@@ -147,6 +181,16 @@ class Workload(Object, frozen=True, kw_only=True):
         return ()
 
     @property
+    def named_pods(self) -> tuple[NamedPod, ...]:
+        """The pods that each have a template of their own, as an operator's do; else empty."""
+        return ()
+
+    @staticmethod
+    def member_selector(pod: Pod) -> dict[str, str]:
+        """Return the selector of the StatefulSet that a simulation leaves out above the pod."""
+        return {}
+
+    @property
     def template_source(self) -> OwnerReference | None:
         """The other workload whose pod template this one uses; None if it has its own."""
         return None
@@ -166,6 +210,16 @@ class Workload(Object, frozen=True, kw_only=True):
         return ()
 
     @property
+    def claim_retention(self) -> ClaimRetentionPolicy | None:
+        """The policy on deleting the claims of removed pods; None if the kind has no such one."""
+        return None
+
+    @property
+    def first_ordinal(self) -> int:
+        """The number of the first pod, if the workload numbers its pods in sequence."""
+        return 0
+
+    @property
     def selector(self) -> LabelSelector | None:
         """The immutable selector of the workload's pods."""
         selector: LabelSelector | None = self._spec.selector
@@ -180,6 +234,31 @@ class Workload(Object, frozen=True, kw_only=True):
     def desired_pods(self) -> int:
         """The number of pods that should exist now, according to the spec and the status."""
         return self.replicas
+
+    @property
+    def run_counts(self) -> RunCounts:
+        """The status's counts of pods that run to completion; all are 0 for other kinds."""
+        return RunCounts()
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether a workload that runs to completion has completed or failed."""
+        return False
+
+    @property
+    def is_out_of_retries(self) -> bool:
+        """Whether the whole workload fails if one more of its pods fails."""
+        return False
+
+    @property
+    def has_pods_to_update(self) -> bool:
+        """Whether it runs one pod on each node, and some node lacks one of the current template."""
+        return False
+
+    @property
+    def newest_revision(self) -> str:
+        """The `REVISION_LABEL` of up-to-date pods; empty if the status does not tell it exactly."""
+        return ""
 
     @property
     def conditions(self) -> tuple[WorkloadCondition, ...]:
@@ -309,6 +388,15 @@ class Templated(Workload, frozen=True, kw_only=True):
         """The number of replicas that keep the old revision, even if their pods are recreated."""
         return 0
 
+    @property
+    def group_size(self) -> int:
+        """The number of pods in each replica, including its leader."""
+        return 1
+
+    def restarts_group(self, *, starting: bool) -> bool:
+        """Return whether the loss of a worker restarts its group, which may have Pending pods."""
+        return False
+
     def is_template_current_for(self, pod: Pod) -> bool:
         """Return whether the workload's pod is known to come from the current pod template."""
         return False
@@ -338,6 +426,11 @@ class Rollable(Templated, frozen=True, kw_only=True):
     @property
     def replaces_pods(self) -> bool:
         return True
+
+    @property
+    def deletes_pods_of_members(self) -> bool:
+        """Whether an operator deletes the old pods of `members`, in place of their controllers."""
+        return False
 
     @property
     def min_ready_seconds(self) -> int:
@@ -398,6 +491,14 @@ class Rollable(Templated, frozen=True, kw_only=True):
         """Return a copy with these limits. Each kind that has `replica_limits` implements it."""
         raise NotImplementedError
 
+    def max_unavailable_of(self, pods: int) -> int:
+        """Return how many of so many pods may be unavailable during a rolling update."""
+        return self.replica_limits.max_unavailable if self.replica_limits else 1
+
+    def with_partition(self, partition: int) -> Self:
+        """Return a copy with this partition. Each kind that numbers its pods in sequence has it."""
+        raise NotImplementedError
+
     def leaner_strategies(self) -> Iterator[StrategyChange]:
         """Yield the changes besides a lower maxSurge with which a rollout needs less room."""
         yield from ()
@@ -418,6 +519,11 @@ def as_rollable(item: Object | None) -> Rollable | None:
 def is_suspended(item: Object | None) -> bool:
     """Return whether the object is a workload that is told to run no pods for now."""
     return isinstance(item, Workload) and item.suspended
+
+
+def runs_on_schedule(item: Object) -> bool:
+    """Return whether the object creates a Job for each run, like a CronJob."""
+    return isinstance(item, PodOwner) and item.runs_on_schedule
 
 
 def runs_to_completion(item: Object) -> bool:

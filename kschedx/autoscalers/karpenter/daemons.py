@@ -20,6 +20,7 @@ from kschedx.autoscalers.karpenter.request import ANY_PREFERENCE, without_first_
 from kschedx.autoscalers.karpenter.requirements import Requirements, of_labels, of_pod
 from kschedx.autoscalers.karpenter.topology import untolerated_taints
 from kschedx.cluster.daemon_pods import default_requests_to_limits
+from kschedx.cluster.ownership import workload_kind
 from kschedx.ecosystem.karpenter import well_known
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -36,7 +37,7 @@ class DaemonPods:
         by_owner: dict[str, Pod] = {}
         for pod in snapshot.all(Pod).values():
             owner = pod.metadata.controller
-            if owner is not None and owner.kind == "DaemonSet":
+            if owner is not None and workload_kind(owner).one_per_node:
                 newest = by_owner.get(owner.uid)
                 if newest is None or _creation_time(pod) > _creation_time(newest):
                     by_owner[owner.uid] = pod

@@ -13,7 +13,6 @@ from kschedx.api.lease import NODE_LEASES, Lease
 from kschedx.api.node import Node
 from kschedx.api.pod import SUCCEEDED, Pod
 from kschedx.api.record import Record, replace
-from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.daemon_pods import DaemonNodes
 from kschedx.cluster.health import fault_of
 from kschedx.cluster.placement import RequiredNodeAffinity
@@ -159,7 +158,7 @@ def _with_state(actor: Actor, asker: Pod, cluster: ClusterView) -> Actor:
     actor = replace(
         actor, pod=next(iter(pods), None), node="".join(need.nodes[:1]) if nodes else ""
     )
-    if isinstance(program.workload, DaemonSet):
+    if program.workload and program.workload.one_per_node:
         views = filter(None, map(cluster.nodes.get, need.nodes))
         for view in filter(DaemonNodes(program.workload).include, views):
             return replace(actor, state=ActorState.MISSING, node=view.name)

@@ -9,7 +9,6 @@ from kschedx.api.lease import Lease
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.words import as_sentence, begin_sentence
-from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.daemon_pods import all_tolerations, why_excluded
@@ -250,7 +249,7 @@ def _without_pod(actor: Actor, program: Program, evidence: Evidence, follow: Fol
     name = title if actor.certainty is Certainty.SEEN else "it"
     node, state = evidence.cluster.nodes.get(actor.node), f"has no pod{actor.on_node}"
     lead, step = partial(_broken, actor, program), ManualStep(f"Let {name} run on {actor.node}.")
-    if isinstance(workload, DaemonSet) and node and (excluded := why_excluded(workload, node)):
+    if workload and workload.one_per_node and node and (excluded := why_excluded(workload, node)):
         why, remedy = excluded
         step = replace(step, notes=(remedy,))
         if RequiredNodeAffinity.of(Pod(spec=workload.template.spec)).matches(node):
@@ -278,7 +277,7 @@ def _without_pod(actor: Actor, program: Program, evidence: Evidence, follow: Fol
     return replace(found, certainty=Certainty.POSSIBLE, in_headline=False, outlook="")
 
 
-def _misspelt_taint(item: DaemonSet, node: NodeView, evidence: Evidence) -> CorrectTaint | None:
+def _misspelt_taint(item: Workload, node: NodeView, evidence: Evidence) -> CorrectTaint | None:
     """Return the correction of the node's taint, if nothing else keeps the DaemonSet off it."""
     for taint in untolerated_taints(node.node.spec.taints, all_tolerations(item))[:1]:
         edit = CorrectTaint.of(taint, item.template.spec, evidence.cluster)

@@ -13,9 +13,8 @@ from kschedx.api.published import HIDDEN
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.api.similar import meant_name
 from kschedx.api.words import agree, as_sentence, capitalized, few_names, format_count
-from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.api.workloads.workload import REVISION_LABEL, Templated, Workload
+from kschedx.api.workloads.workload import REVISION_LABEL, PodOwner, Templated, Workload
 from kschedx.cluster.names import object_name
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import Owner, ordinal, owner_of, pods_by_owner, pods_of
@@ -210,11 +209,13 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
     pod, snapshot = evidence.pod, evidence.snapshot
     owners = iter(owners_of(pod, snapshot))
     job, top = next(owners, None), next(owners, None)
-    if isinstance(job, Job) and isinstance(top, CronJob):
-        specs = (
-            PodTemplate(spec=job_spec.template.spec)
-            for job_spec in (job, top.spec.job_template.spec)
-        )
+    if (
+        isinstance(job, Workload)
+        and job.runs_to_completion
+        and isinstance(top, PodOwner)
+        and top.runs_on_schedule
+    ):
+        specs = (PodTemplate(spec=item.template.spec) for item in (job, top))
         # Only a Job's template gets the API server's defaults for its other fields.
         changes = [change for change in template_changes(*specs) if _OF_A_JOB.search(change.path)]
         name = f"CronJob {top.name}"
@@ -298,12 +299,11 @@ def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead
     row = top and REPLACEMENTS.get((top.group, top.kind))
     if not (top and row) or pause_of(top, pod.namespace, snapshot):
         return
-    if isinstance(owner, StatefulSet):
+    if owner is not None:
         is_rolled = (row.deletes_pods or owner.replaces_pods) and not owner.partition
-        if not is_rolled or pod.labels.get(REVISION_LABEL) != owner.status.update_revision:
+        newest = owner.newest_revision
+        if not (is_rolled and newest and pod.labels.get(REVISION_LABEL) == newest):
             return
-    elif owner is not None:
-        return
 
     def version(replica: Pod) -> object:
         return replica.labels.get(REVISION_LABEL) or [

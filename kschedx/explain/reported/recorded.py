@@ -13,6 +13,7 @@ from kschedx.api.published import Hidden
 from kschedx.api.record import Record
 from kschedx.api.words import Paragraph, agree, format_count, quoted
 from kschedx.cluster.events import Reported
+from kschedx.cluster.ownership import workload_kind
 from kschedx.ecosystem.scheduler_advice import (
     FIRST_REASONS,
     PINNED_REASON,
@@ -148,8 +149,8 @@ def recorded_message(pod: Pod) -> RecordedMessage | None:
     counts = parsed.reasons or {parsed.prefilter: parsed.node_count}
     reasons = [_reason(reason_text, nodes) for reason_text, nodes in counts.items() if reason_text]
     reasons.sort(key=lambda reason: (-reason.nodes, reason.text))
-    owner, preemption = pod.metadata.controller, _preemption(parsed.tail)
-    is_daemon = owner is not None and owner.kind == "DaemonSet"
+    preemption = _preemption(parsed.tail)
+    is_daemon = workload_kind(pod.metadata.controller).one_per_node
     return RecordedMessage(
         text, recorded_at, parsed.node_count, tuple(reasons), preemption, is_daemon
     )

@@ -9,7 +9,6 @@ from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import replace
 from kschedx.api.words import agree, as_sentence, format_count, join_names
 from kschedx.api.workloads.deployment import Deployment
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.strategy import StrategyChange
 from kschedx.api.workloads.workload import Rollable, Scalable, Workload
 from kschedx.cluster.names import workload_name
@@ -111,7 +110,7 @@ class SetPartition(Edit):
         )
 
     def apply_to_workload(self, workload: W) -> W:
-        assert isinstance(workload, StatefulSet)
+        assert isinstance(workload, Rollable)
         return workload.with_partition(self.partition)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -278,7 +277,11 @@ class HoldPods(Edit):
 def _suspend_command(pod: Pod, cluster: ClusterView) -> str:
     """Return the command that suspends the pod's Job; empty without one, or if it is undone."""
     owner, snapshot = pod.metadata.controller, cluster.snapshot
-    if owner is None or owner.kind != "Job" or operator_of_pod(pod, snapshot):
+    if (
+        owner is None
+        or not workload_kind(owner).runs_to_completion
+        or operator_of_pod(pod, snapshot)
+    ):
         return ""
     job = template_owner(pod, snapshot) or pod
     source = deliverer(job, snapshot)
@@ -367,7 +370,7 @@ class ReduceReplicas(Edit):
         """
         workload = template_owner(pod, cluster.snapshot)
         if workload is None or not (
-            workload.uses_replica_sets or isinstance(workload, StatefulSet)
+            workload.uses_replica_sets or workload.numbers_pods_in_sequence
         ):
             return None
         pods = [p for p in pods_of(cluster.snapshot, workload) if not (p.terminal or p.terminating)]

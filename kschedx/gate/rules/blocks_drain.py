@@ -12,7 +12,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, few_names, format_count
 from kschedx.api.workloads.job import Job
-from kschedx.api.workloads.workload import Scalable
+from kschedx.api.workloads.workload import Scalable, Workload
 from kschedx.cluster.budgets import BudgetIndex, format_budget_limit, health, never_allows
 from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, replicas_of, template_of
 from kschedx.cluster.references import ObjectName
@@ -108,7 +108,11 @@ class BlocksDrain(CheckRule):
         hooks = applied.delivery.manifests.hooks
         items = {target.shown: target.item for target in applied.targets}
         items |= {ObjectName.of(hook.item): hook.item for hook in hooks}
-        new_jobs = {name: item for name, item in items.items() if isinstance(item, Job)}
+        new_jobs = {
+            name: item
+            for name, item in items.items()
+            if isinstance(item, Workload) and item.runs_to_completion
+        }
         stored = applied.with_non_workloads.all(Job).values() if in_manifests else ()
         jobs = {
             ObjectName(*(owner_of(job.metadata) or Owner.of(job))): job for job in stored

@@ -6,7 +6,7 @@ from typing import Final
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.api.words import agree, join_names
-from kschedx.api.workloads.statefulset import ClaimRetentionPolicy, StatefulSet
+from kschedx.api.workloads.workload import ClaimRetentionPolicy, Workload
 from kschedx.cluster.references import ObjectName
 from kschedx.gate import suspects
 from kschedx.gate.delivery import Delivery
@@ -38,12 +38,12 @@ class ClaimDeleted(CheckRule):
                 headline = f"{name} would be deleted"
                 remedy = _KEEP_OPTION.format(*delivery.release.deploy_tool.keep[0])
                 yield Finding(self.code, name, headline, label, remedy=remedy, place=place)
-            elif isinstance(item, StatefulSet) and _policy(item).when_deleted == "Delete":
+            elif isinstance(item, Workload) and _policy(item).when_deleted == "Delete":
                 for finding in self._of_set(item, range(0), "whenDeleted", delivery):
                     yield replace(finding, place=place)
         for target in delivery.targets:
             old, new = target.replaces or target.before, target.item
-            if not (isinstance(old, StatefulSet) and isinstance(new, StatefulSet)):
+            if not (isinstance(old, Workload) and isinstance(new, Workload)):
                 continue
             if target.replaces and _policy(old).when_deleted == "Delete":
                 yield from self._of_set(old, range(0), "whenDeleted", delivery)
@@ -51,7 +51,7 @@ class ClaimDeleted(CheckRule):
                 yield from self._of_set(old, _ordinals(new), "whenScaled", delivery)
 
     def _of_set(
-        self, item: StatefulSet, kept: range, policy: str, delivery: Delivery
+        self, item: Workload, kept: range, policy: str, delivery: Delivery
     ) -> Iterator[Finding]:
         """Report the claims of the StatefulSet's pods, except for the ordinals that are kept."""
         starts = tuple(
@@ -77,13 +77,12 @@ class ClaimDeleted(CheckRule):
             )
 
 
-def _policy(item: StatefulSet) -> ClaimRetentionPolicy:
-    return item.spec.persistent_volume_claim_retention_policy or ClaimRetentionPolicy()
+def _policy(item: Workload) -> ClaimRetentionPolicy:
+    return item.claim_retention or ClaimRetentionPolicy()
 
 
-def _ordinals(item: StatefulSet) -> range:
-    start = item.spec.ordinals.start if item.spec.ordinals else 0
-    return range(start, start + item.replicas)
+def _ordinals(item: Workload) -> range:
+    return range(item.first_ordinal, item.first_ordinal + item.replicas)
 
 
 def _fate(claims: list[PersistentVolumeClaim], cluster: Snapshot) -> str:

@@ -113,7 +113,7 @@ class PodsNotCreated(CheckRule):
             if earlier is None:
                 continue
             update = delivery.applier.update(earlier, hook.item)
-            if not (applies and earlier.status.succeeded) or any(
+            if not (applies and earlier.run_counts.succeeded) or any(
                 immutable_in_workload(earlier, update, delivery.applier.server)
             ):
                 name = ObjectName.of(earlier)

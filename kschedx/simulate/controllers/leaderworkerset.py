@@ -181,9 +181,9 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             world.dirty[self.owner] = None
         groups = self._groups()
         existing = sum(
-            min(len(members), item.size) for n, members in groups.items() if n < self._count
+            min(len(members), item.group_size) for n, members in groups.items() if n < self._count
         )
-        missing = self._count * item.size - existing
+        missing = self._count * item.group_size - existing
         self._may_create = world.cap_pods_to_create(self.owner, existing, missing)
         for index, group in sorted(groups.items()):
             self._sync_group(index, group)
@@ -237,7 +237,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         if 0 not in group:
             return GroupState()
         revision = self._revision(group[0])
-        size = self._versions[revision].size if revision in self._versions else len(group)
+        size = self._versions[revision].group_size if revision in self._versions else len(group)
         of_revision = [live for live in group.values() if self._revision(live) == revision]
         ready = len(of_revision) >= size and all(live.ready and live.active for live in of_revision)
         return GroupState(ready, revision == self._update)
@@ -292,7 +292,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         placed = leader.node or EXCLUSIVE_TOPOLOGY not in item.metadata.annotations
         if not (leader.ready if item.spec.startup_policy == "LeaderReady" else placed):
             return []
-        size = self._versions.get(self._revision(leader), item).size
+        size = self._versions.get(self._revision(leader), item).group_size
         earlier = group.keys() - self._workers[index][1] - {0}
         end = min(size, len(group) + self._may_create + 1, *earlier)
         return [position for position in range(1, end) if position not in group]

@@ -18,7 +18,8 @@ from kschedx.api.pod import Pod, PodSpec, PodStatus, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY, milli
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, as_sentence, format_count, join_names
-from kschedx.api.workloads.named_pods import NamedPod, NamedPods
+from kschedx.api.workloads.named_pod import NamedPod
+from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.cluster.operated.pod_requests import raised_limits
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.pod_replacement import UNLISTED, Guard, Replacement, Role, StuckPod

@@ -14,7 +14,6 @@ from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import replace
 from kschedx.api.words import best_names, join_names
 from kschedx.api.workloads.deployment import Deployment
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, Rollable
 from kschedx.cluster.node_kinds import is_autopilot
 from kschedx.cluster.ownership import Owner, ordinal, pods_of, rollable_owner
@@ -191,7 +190,7 @@ def simulate_recreation(
     """
     revision = pod.labels.get(REVISION_LABEL, "")
     item = _stateful_set_of(pod, snapshot)
-    current = item.status.update_revision if item is not None else ""
+    current = item.newest_revision if item is not None else ""
     if item is None or not revision or not current or revision == current:
         return None
     key, index, partition = pod.key, _index_of(pod, item), item.partition
@@ -211,13 +210,13 @@ def simulate_recreation(
     )
 
 
-def _stateful_set_of(pod: Pod, snapshot: Snapshot) -> StatefulSet | None:
+def _stateful_set_of(pod: Pod, snapshot: Snapshot) -> Rollable | None:
     """Return the pod's StatefulSet, which may be OpenKruise's."""
     item = rollable_owner(pod, snapshot)
-    return item if isinstance(item, StatefulSet) else None
+    return item if item and item.numbers_pods_in_sequence else None
 
 
-def _index_of(pod: Pod, item: StatefulSet) -> int | None:
+def _index_of(pod: Pod, item: Rollable) -> int | None:
     """Return the pod's ordinal minus the StatefulSet's first ordinal.
 
     This is the number that is compared with `partition` in a rolling update. Return None if the pod

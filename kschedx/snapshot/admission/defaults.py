@@ -48,11 +48,7 @@ from kschedx.api.workloads.deployment import Deployment, RollingUpdateDeployment
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.leaderworkerset import LeaderWorkerSet
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
-from kschedx.api.workloads.statefulset import (
-    ClaimRetentionPolicy,
-    RollingUpdateStatefulSet,
-    StatefulSet,
-)
+from kschedx.api.workloads.statefulset import RollingUpdateStatefulSet, StatefulSet
 from kschedx.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.api.workloads.workload import Workload
 from kschedx.snapshot.kinds import ROLLED_OUT, WORKLOADS_BY_NAME
@@ -335,8 +331,7 @@ def _stateful_set(item: StatefulSet, server: Release) -> StatefulSet:
         pod_management_policy="OrderedReady",
         revision_history_limit=_REVISION_HISTORY,
     )
-    retention = spec.persistent_volume_claim_retention_policy or ClaimRetentionPolicy()
-    retention = _fill(retention, when_deleted="Retain", when_scaled="Retain")
+    retention = _fill(item.claim_retention, when_deleted="Retain", when_scaled="Retain")
     return _set(
         item,
         spec=_set(

@@ -27,7 +27,7 @@ from kschedx.api.volcano import VolcanoJob
 from kschedx.api.webhooks import ValidatingWebhookConfiguration
 from kschedx.api.words import format_count, join_names, printable
 from kschedx.api.workloads.job import CronJob
-from kschedx.api.workloads.workload import Workload
+from kschedx.api.workloads.workload import PodOwner, Workload
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.snapshot.admission.unread_fields import with_unknown_fields, with_unread_fields
 from kschedx.snapshot.custom_resources import CustomResource
@@ -148,9 +148,7 @@ def _pod_spec(item: Object) -> PodSpec | None:
     """Return the pod spec of a pod, workload or CronJob, or None for other objects."""
     if isinstance(item, Pod):
         return item.spec
-    if isinstance(item, CronJob):
-        return item.spec.job_template.spec.template.spec
-    return item.template.spec if isinstance(item, Workload) else None
+    return item.template.spec if isinstance(item, PodOwner) else None
 
 
 def _refuse_template(item: Object, source: Source) -> None:

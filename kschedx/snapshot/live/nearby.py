@@ -23,7 +23,6 @@ from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.words import join_names
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.job import CronJob
-from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.snapshot.events import (
     FAILED_CREATE,
     PREEMPTED,
@@ -146,9 +145,7 @@ def with_creation_failures(snapshot: Snapshot, lister: Lister) -> Snapshot:
         if daemon_set.has_pods_to_update
     )
     places = {
-        workload.namespace
-        for workload in (*lacking, *rolling)
-        if not isinstance(workload, ReplicaSet)
+        workload.namespace for workload in (*lacking, *rolling) if not workload.reports_refused_pods
     }
     if not places:
         return snapshot

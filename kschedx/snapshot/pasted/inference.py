@@ -285,7 +285,8 @@ def _link_claims(pods: Sequence[Draft], claims: Sequence[Draft], events: Events)
 def _pin_daemon_pods(pods: Iterable[Draft], nodes: Sequence[Draft]) -> None:
     """Tie a DaemonSet's waiting pod to the only selected node that lacks such a pod."""
     unplaced = (pod for pod in pods if not pod.spec.get("nodeName"))
-    waiting = {key: pod for pod in unplaced for key in pod.owners if key.kind == "DaemonSet"}
+    per_node = {kind.kind_name for kind in kinds.WORKLOADS if kind.one_per_node}
+    waiting = {key: pod for pod in unplaced for key in pod.owners if key.kind in per_node}
     served = {
         (row[0], row[1].rpartition("-")[0], node.metadata["name"])
         for node in (nodes if waiting else ())

@@ -10,7 +10,6 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount
 from kschedx.api.record import Record
 from kschedx.api.words import agree, as_sentence, few_names, format_count, join_names
-from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.daemon_pods import why_excluded
 from kschedx.cluster.node_view import NodeView
@@ -136,7 +135,7 @@ def missing_plugin(need: Need, evidence: Evidence) -> Iterator[Remark]:
     """Yield a remark if the nodes lack the DaemonSet of a device plugin or a DRA driver."""
     actor = evidence.actor(need)
     item = actor.program.workload if actor.program is not None else None
-    if not isinstance(item, DaemonSet) or actor.state in (ActorState.READY, ActorState.UNKNOWN):
+    if not (item and item.one_per_node) or actor.state in (ActorState.READY, ActorState.UNKNOWN):
         return
     excluded = not actor.is_broken and why_excluded(item, evidence.cluster.nodes[need.nodes[0]])
     if excluded and len(need.nodes) < len(evidence.cluster.nodes):

@@ -12,8 +12,6 @@ from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.words import agree, few_names, format_count, join_names
-from kschedx.api.workloads.named_pods import NamedPods
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.home import Home
@@ -254,7 +252,7 @@ class RolloutFixProblem(FixProblem[Trial]):
             self.stuck.pod_for(fix.edits)
         ]
         corrects = fix.edits in self._of_pod or isinstance(fix.edits[0], LowerRequest)
-        planned = corrects and isinstance(item, NamedPods) and self.stuck.changes_workload
+        planned = corrects and bool(item.named_pods) and self.stuck.changes_workload
         tell = partial(advise, new=True, several_sets=bool(others), planned=planned)
         stored = cluster.snapshot.get(type(item), key_of(item))
         if not corrects or stored is None or stored.templates == item.templates:
@@ -429,7 +427,7 @@ class RolloutFixProblem(FixProblem[Trial]):
 
     def _partition_edits(self) -> Iterator[Edits]:
         item = self.stuck.item
-        if not isinstance(item, StatefulSet) or len(self.stuck.worst.rollout.steps) != 1:
+        if not item.numbers_pods_in_sequence or len(self.stuck.worst.rollout.steps) != 1:
             return
         if item.replicas > 1 and item.replaces_pods and not item.recreates:
             yield (SetPartition(f"{item.namespace}/{item.name}", item.replicas - 1),)

@@ -14,7 +14,6 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.words import few_names
-from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import Timing
@@ -311,8 +310,7 @@ class SimulatedRollout(Record, dict=True):
         for owner in sorted(reasons.keys() & store.with_replica_sets(self.owner)):
             workload = store.workloads[owner]
             is_old = (
-                isinstance(workload, ReplicaSet)
-                and workload.template.spec != self.item.template.spec
+                workload.holds_one_revision and workload.template.spec != self.item.template.spec
             )
             if not is_old or isinstance(reasons[owner], QuotaRefusal):
                 yield reasons[owner]

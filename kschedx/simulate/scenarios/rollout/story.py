@@ -6,7 +6,6 @@ from typing import Final
 
 from kschedx.api.record import cached_property, replace
 from kschedx.api.words import agree, as_sentence, few_names, format_count
-from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.daemon_pods import misspelled_selector
 from kschedx.cluster.names import relative_name
@@ -275,8 +274,8 @@ class RolloutTeller:
             return "The rollout waits for it forever."
         pods = agree(old, "the old pod", f"{old} old pods")
         item = self._rollout.item
-        if isinstance(item, DaemonSet) and item.has_simple_rollout:
-            limit, down = item.limits(self._run.wanted).max_unavailable, self._rollout.not_ready
+        if item.one_per_node and item.has_simple_rollout:
+            limit, down = item.max_unavailable_of(self._run.wanted), self._rollout.not_ready
             if len(down) >= limit:
                 used = (
                     f"With {format_count(len(down), 'pod')} down, maxUnavailable {limit} is used up"

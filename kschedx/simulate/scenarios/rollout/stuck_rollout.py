@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, as_sentence, few_names
-from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.workload import Rollable, as_rollable
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.names import relative_name
@@ -91,7 +90,7 @@ class StuckRollout(Record, dict=True):
     def changed_sets(self, edits: Edits) -> dict[str, Pod]:
         """Return a pod of each of an operator's sets that the edits change, by its controller."""
         item, sets = self.worst.rollout.steps[-1], dict[str, Pod]()
-        for named in item.pods if isinstance(item, NamedPods) else ():
+        for named in item.named_pods:
             pod = pod_from_template(named.template, item, item.name, {}, "")
             if named.selected and _changes(edits, pod):
                 sets.setdefault(named.controller.name, pod)

@@ -11,15 +11,15 @@ from typing import Final
 
 from kschedx.api.core import Service
 from kschedx.api.label_syntax import label_key_error
-from kschedx.api.meta import Object
 from kschedx.api.pod import TopologySpreadConstraint
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import EVERYTHING, NOTHING, Selector, SelectorError, from_labels, parse
-from kschedx.api.workloads.leaderworkerset import stateful_set_selector
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of
@@ -35,7 +35,7 @@ SYSTEM_DEFAULTS: Final = (
     TopologySpreadConstraint(max_skew=5, topology_key=ZONE, when_unsatisfiable=SCHEDULE_ANYWAY),
 )
 _HONOR: Final = "Honor"
-_OWNERS: Final[Mapping[tuple[str, str], type[Object]]] = {
+_OWNERS: Final[Mapping[tuple[str, str], type[Workload]]] = {
     ("v1", "ReplicationController"): ReplicationController,
     ("apps/v1", "ReplicaSet"): ReplicaSet,
     ("apps/v1", "StatefulSet"): StatefulSet,
@@ -151,7 +151,7 @@ def _parse_constraint(
     )
 
 
-def _owner_kind(pod: PodView) -> type[Object] | None:
+def _owner_kind(pod: PodView) -> type[Workload] | None:
     owner = pod.pod.metadata.controller
     return _OWNERS.get((owner.api_version, owner.kind)) if owner is not None else None
 
@@ -165,8 +165,7 @@ def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
     for service in services_of(pod, snapshot):
         pairs |= service.spec.selector
     owner, kind = pod.pod.metadata.controller, _owner_kind(pod)
-    if owner is not None and owner.kind == "LeaderWorkerSet":
-        pairs |= stateful_set_selector(pod.pod)
+    pairs |= workload_kind(owner).member_selector(pod.pod)
     if owner is None or kind is None:
         return from_labels(pairs)
     controller = snapshot.get(kind, f"{pod.namespace}/{owner.name}")
@@ -175,12 +174,12 @@ def _default_selector(pod: PodView, snapshot: Snapshot) -> Selector:
     return from_labels(pairs).combine(_selector_of(controller))
 
 
-def _selector_of(controller: Object | None) -> Selector:
+def _selector_of(controller: Workload | None) -> Selector:
     """Return a controller's selector, or EVERYTHING if it is missing, empty or invalid."""
-    if not isinstance(controller, ReplicaSet | StatefulSet):
+    if controller is None:
         return EVERYTHING
     try:
-        selector = parse(controller.spec.selector)
+        selector = parse(controller.selector)
     except SelectorError:
         return EVERYTHING
     return EVERYTHING if selector is NOTHING else selector
