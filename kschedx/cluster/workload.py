@@ -26,14 +26,8 @@ from kschedx.cluster.ownership import (
     template_of,
     users_of_template,
 )
-from kschedx.cluster.pod_creation import (
-    CreationRefusal,
-    NotCreated,
-    QuotaRefusal,
-    next_pod_of,
-    next_quota_refusals,
-    refusals,
-)
+from kschedx.cluster.pod_creation import CreationRefusal, NotCreated, next_pod_of, refusals
+from kschedx.cluster.quotas import QuotaRefusal, next_quota_refusals
 from kschedx.cluster.reported_refusals import RECORDED, demands_amounts, lasts, refusal_in
 from kschedx.cluster.workload_progress import is_behind, living, on_dead_nodes, unready
 from kschedx.snapshot.admission.admit import Admission

@@ -13,16 +13,14 @@ from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.ownership import pods_of
 from kschedx.cluster.pod_creation import (
-    REPLICA_SETS,
     CreationRefusal,
-    QuotaRefusal,
     ResourceRefusal,
     SecurityRefusal,
     containers_of,
     next_pod_of,
-    quota_use,
 )
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.quotas import REPLICA_SETS, QuotaRefusal, quota_use
 from kschedx.cluster.workload_progress import living, outdated
 from kschedx.fixes.edits.creation import (
     CompleteSecurityContext,

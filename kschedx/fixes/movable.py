@@ -22,8 +22,9 @@ from kschedx.cluster.ownership import (
     top_controller_of,
     workload_kind,
 )
-from kschedx.cluster.pod_creation import next_pod_of, next_quota_refusals, refusals
+from kschedx.cluster.pod_creation import next_pod_of, refusals
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.quotas import next_quota_refusals
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.owners import operator_of_pod
 from kschedx.fixes.prices import group_clause

@@ -17,7 +17,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.storage import BETA_CLASS, READ_WRITE_ONCE_POD, PersistentVolumeClaim, StorageClass
 from kschedx.api.validation import IMMUTABLE, InvalidField, shown
 from kschedx.cluster.claims import class_of, storage_bytes, storage_nano
-from kschedx.cluster.pod_creation import claim_use, quota_exceeded
+from kschedx.cluster.quotas import claim_use, quota_exceeded
 from kschedx.ecosystem.deploy_tools import has_option
 from kschedx.fixes.commands import compact_json, kubectl
 from kschedx.gate.delivery import Delivery

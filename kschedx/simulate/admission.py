@@ -8,13 +8,9 @@ from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kschedx.api.workloads.workload import REVISION_LABEL, Workload
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.pod_creation import (
-    CreationRefusal,
-    QuotaRefusal,
-    admit_pod,
-    quota_refusals,
-)
+from kschedx.cluster.pod_creation import CreationRefusal, admit_pod
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.quotas import QuotaRefusal, quota_refusals
 from kschedx.cluster.revisions import is_of_revision, revisions_of, template_of_revision
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX, InitialState

@@ -20,7 +20,8 @@ from kschedx.api.workloads.workload import RESTART_ANNOTATION, Workload
 from kschedx.cluster.events import Reported
 from kschedx.cluster.named_objects import NAMED, names_in
 from kschedx.cluster.ownership import Owner, template_of, templates_of
-from kschedx.cluster.pod_creation import CreationRefusal, next_pod_of, refusals, replica_set_refusal
+from kschedx.cluster.pod_creation import CreationRefusal, next_pod_of, refusals
+from kschedx.cluster.quotas import replica_set_refusal
 from kschedx.cluster.reported_refusals import RECORDED, WEBHOOK_FAILS, lasts, refusal_in
 from kschedx.cluster.revisions import changes_since, revisions_of, template_changes
 from kschedx.cluster.workload import NO_REPLICA_SET, has_failure_on_record, state_of

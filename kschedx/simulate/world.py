@@ -21,8 +21,9 @@ from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import release_devices, with_claims
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.pod_creation import CreationRefusal, QuotaRefusal
+from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.devices import DeviceClaimPending

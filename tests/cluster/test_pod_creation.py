@@ -8,7 +8,8 @@ import pytest
 from kschedx.api.meta import Object
 from kschedx.api.policy import LimitRange, ResourceQuota
 from kschedx.api.scheduling import PriorityClass
-from kschedx.cluster.pod_creation import quota_refusals, refusals
+from kschedx.cluster.pod_creation import refusals
+from kschedx.cluster.quotas import quota_refusals
 from kschedx.snapshot.admission.admit import Admission
 from tests.builders import RELEASE, pod, pod_view, snapshot
 

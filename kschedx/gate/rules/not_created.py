@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.cluster.ownership import owner_of
-from kschedx.cluster.pod_creation import QuotaRefusal
+from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import ARGO_CD
 from kschedx.fixes.fix import Fix, for_manifests

@@ -20,8 +20,8 @@ from kschedx.api.workloads.replicaset import ReplicaSet, ReplicaSetSpec, Replica
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.pod_creation import replica_set_refusal
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.quotas import replica_set_refusal
 from kschedx.cluster.revisions import without_hash
 from kschedx.simulate.controllers.controller import Controller, W
 from kschedx.simulate.controllers.deletion_order import DeletionOrder

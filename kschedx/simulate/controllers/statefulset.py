@@ -14,7 +14,7 @@ from kschedx.api.workloads.statefulset import RECREATE_GATE, StatefulSet
 from kschedx.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.pod_creation import claim_refusals
+from kschedx.cluster.quotas import claim_refusals
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.statefulset_claims import (

@@ -14,11 +14,8 @@ from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT
 from kschedx.cluster.ownership import Owner, pods_of
-from kschedx.cluster.pod_creation import (
-    CreationRefusal,
-    QuotaRefusal,
-    next_quota_refusals,
-)
+from kschedx.cluster.pod_creation import CreationRefusal
+from kschedx.cluster.quotas import QuotaRefusal, next_quota_refusals
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload import WorkloadState, has_failure_on_record
 from kschedx.cluster.workload_progress import living

@@ -20,7 +20,7 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.claims import class_of, volume_of
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.placement import HOSTNAME
-from kschedx.cluster.pod_creation import claim_refusals
+from kschedx.cluster.quotas import claim_refusals
 from kschedx.cluster.workload_progress import CONTROLLER_MANAGER
 from kschedx.engine.causes.claims import (
     BoundVolumeMissing,

@@ -8,7 +8,8 @@ from kschedx.api.words import as_sentence, few_names, format_count
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.events import Reported
 from kschedx.cluster.names import object_name
-from kschedx.cluster.pod_creation import QuotaRefusal, SecurityRefusal
+from kschedx.cluster.pod_creation import SecurityRefusal
+from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.reported_refusals import (
     KINDS,
     RECORDED,

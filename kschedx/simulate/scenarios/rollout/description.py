@@ -11,7 +11,7 @@ from kschedx.cluster.accounting import Amounts
 from kschedx.cluster.clock import Seconds, format_roughly, format_time
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.pod_creation import QuotaRefusal
+from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.simulate.autoscaler import why_no_node
 from kschedx.simulate.events import SimulationEvent

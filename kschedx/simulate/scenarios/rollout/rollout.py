@@ -18,7 +18,8 @@ from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner, template_of
-from kschedx.cluster.pod_creation import CreationRefusal, QuotaRefusal
+from kschedx.cluster.pod_creation import CreationRefusal
+from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.revisions import without_hash
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.simulate.bystanders import Anyway, doubt_if_they_matter, set_aside_undecided

@@ -10,7 +10,8 @@ from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.daemon_pods import misspelled_selector
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.pod_creation import CreationRefusal, QuotaRefusal
+from kschedx.cluster.pod_creation import CreationRefusal
+from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.rejections.funnel_rows import node_sentences, phrase

@@ -1,0 +1,286 @@
+"""ResourceQuotas: whether they allow one more pod, claim or ReplicaSet.
+
+Upstream: apiserver admission/plugin/resourcequota, pkg/quota/v1/evaluator/core (v1.35.4).
+Differences: `activeDeadlineSeconds` is ignored, so the quota scope Terminating covers no pod. If a
+quota has no status, its usage is summed over the pods that have not finished.
+"""
+
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from kschedx.api.pod import Pod, PodAffinityTerm
+from kschedx.api.policy import (
+    ResourceQuota,
+    ScopedResourceSelectorRequirement,
+)
+from kschedx.api.published import Hidden
+from kschedx.api.quantity import (
+    CPU,
+    MEMORY,
+    PODS,
+    amount,
+    exact,
+    milli,
+    show_each,
+)
+from kschedx.api.record import replace
+from kschedx.api.release import Release
+from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.words import join_names
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.accounting import (
+    Accounting,
+    in_units,
+    pod_limits,
+    supported_at_pod_level,
+)
+from kschedx.cluster.claims import class_of, storage_bytes
+from kschedx.cluster.pod_creation import CreationRefusal, containers_of, next_pod_of
+from kschedx.cluster.pod_view import PodView
+from kschedx.snapshot.admission.admit import Admission
+from kschedx.snapshot.snapshot import Snapshot, key_of
+
+_OF_CLASS: Final = ".storageclass.storage.k8s.io/"
+REPLICA_SETS: Final = "count/replicasets.apps"
+"""Name of the quota resource that limits the number of ReplicaSets."""
+
+
+class QuotaRefusal(CreationRefusal, kw_only=True):
+    """A rejection because a ResourceQuota does not allow one more object."""
+
+    quota: Hidden[str]
+    """The ResourceQuota, as "namespace/name"."""
+    resource: Hidden[str]
+    used: Hidden[int]
+    need: Hidden[int]
+    """The amount that the new object needs; 0 if it omits a request or limit that is required."""
+    is_overdrawn: Hidden[bool] = False
+    """Whether the existing objects alone use more than the quota allows."""
+
+    def hard_for(self, more: int) -> str:
+        """Return the quota's `spec.hard` value that would leave room for `more` additional objects.
+
+        For example, if 8 cpu are used and the rejected pod needs 2, then `more=3` gives "14".
+        """
+        return exact(_strip_quota_prefix(self.resource), self.used + self.need * more)
+
+
+def quota_refusals(
+    pod: PodView,
+    quotas: Iterable[ResourceQuota],
+    others: Iterable[PodView],
+    *,
+    by_status: bool = False,
+) -> Iterator[QuotaRefusal]:
+    """Yield the reasons why ResourceQuotas reject a new pod, ordered by quota name.
+
+    A quota's usage is summed over the existing pods in `others`. If `by_status` is set and the
+    quota has a status, `status.used` is taken instead.
+    """
+    in_namespace = [quota for quota in quotas if quota.namespace == pod.namespace]
+    counted = not by_status or any(not quota.status.hard for quota in in_namespace)
+    existing = list(others) if in_namespace and counted else []
+    for quota in sorted(in_namespace, key=lambda quota: quota.name):
+        if not _covers(quota, pod.pod):
+            continue
+        reported = by_status and bool(quota.status.hard)
+        covered = [] if reported else [other for other in existing if _covers(quota, other.pod)]
+        required = [name for name in sorted(quota.spec.hard) if _must_be_set(name, pod)]
+        if required:
+            names = join_names([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
+            problem = f" requires every container to set {names}"
+            yield _refusal(quota, required[0], problem, 0, 0)
+        for resource in sorted(quota.spec.hard.keys() - required):
+            if reported:
+                used = amount(_strip_quota_prefix(resource), quota.status.used.get(resource, 0))
+            else:
+                used = sum(quota_use(other, resource) for other in covered)
+            yield from quota_exceeded(
+                quota, resource, used, quota_use(pod, resource), "the next pod"
+            )
+
+
+def next_quota_refusals(
+    item: Workload, pods: Sequence[Pod], admission: Admission
+) -> Iterator[QuotaRefusal]:
+    """Yield the reasons why quotas, as they report their usage, reject a workload's next pod."""
+    snapshot, accounting = admission.snapshot, Accounting.of(admission.server)
+    if item.numbers_pods_in_sequence:
+        names = (f"{item.name}-{item.first_ordinal + n}" for n in range(len(pods) + 1))
+        existing = {other.name for other in pods}
+        yield from claim_refusals(
+            item, next(name for name in names if name not in existing), snapshot
+        )
+    others = (
+        PodView.of(other, accounting)
+        for other in snapshot.all(Pod).values()
+        if other.namespace == item.namespace and not other.terminal
+    )
+    pod = PodView.of(next_pod_of(item, admission), accounting)
+    yield from quota_refusals(pod, snapshot.all(ResourceQuota).values(), others, by_status=True)
+
+
+def _refusal(
+    quota: ResourceQuota, resource: str, problem: str, used: int, need: int
+) -> QuotaRefusal:
+    return QuotaRefusal(
+        "quota-exceeded",
+        f"ResourceQuota {quota.name}{problem}",
+        name=quota.name,
+        about=f"{quota.name} {resource}",
+        quota=key_of(quota),
+        resource=resource,
+        used=used,
+        need=need,
+    )
+
+
+def quota_exceeded(
+    quota: ResourceQuota, resource: str, used: int, need: int, what: str
+) -> Iterator[QuotaRefusal]:
+    """Yield a refusal if `what` needs more of a resource than the quota has left."""
+    name = _strip_quota_prefix(resource)
+    if need and used + need > (hard := amount(name, quota.spec.hard[resource])):
+        in_use, maximum, more = show_each(name, used, hard, need)
+        usage, needs = f"{in_use} of {maximum} {resource} used", f"{what} needs {more}"
+        refusal = _refusal(quota, resource, f": {usage}, {needs}", used, need)
+        clause = f"ResourceQuota {quota.name} has {usage}, and {needs}"
+        yield replace(refusal, clause=clause, is_overdrawn=used > hard)
+
+
+def claim_refusals(item: Workload, pod_name: str, snapshot: Snapshot) -> Iterator[QuotaRefusal]:
+    """Yield the reasons why quotas reject the claims that a StatefulSet creates for a pod."""
+    quotas = [
+        quota
+        for _, quota in sorted(snapshot.all(ResourceQuota).items())
+        if quota.namespace == item.namespace
+    ]
+    if not (quotas and item.claim_templates and snapshot.read(PersistentVolumeClaim)):
+        return
+    claims = {
+        c.name: c
+        for c in snapshot.all(PersistentVolumeClaim).values()
+        if c.namespace == item.namespace
+    }
+    for template in item.claim_templates:
+        name = f"{template.metadata.name}-{pod_name}"
+        if name not in claims:
+            new = Admission(snapshot, Release()).claim(PersistentVolumeClaim(spec=template.spec))
+            for quota in quotas:
+                for resource in sorted(quota.spec.hard):
+                    used = sum(claim_use(claim, resource) for claim in claims.values())
+                    yield from quota_exceeded(
+                        quota, resource, used, claim_use(new, resource), f"claim {name}"
+                    )
+            claims[name] = new
+
+
+def claim_use(claim: PersistentVolumeClaim, resource: str) -> int:
+    """Return how much of a quota's resource the claim uses."""
+    name = resource.removeprefix(f"{class_of(claim)}{_OF_CLASS}")
+    if name == "requests.storage":
+        return storage_bytes(claim.spec.resources.requests)
+    return int(name.removeprefix("count/") == "persistentvolumeclaims")
+
+
+def replica_set_refusal(
+    namespace: str, existing: int, quotas: Iterable[ResourceQuota], read: int | None = None
+) -> QuotaRefusal | None:
+    """Return the rejection from the first ResourceQuota that allows no further ReplicaSet.
+
+    There are `existing` ones now. If `status.used` is above those that were `read`, a dump lacks
+    the others, and they count too.
+    """
+    resource = REPLICA_SETS
+    for quota in sorted(quotas, key=lambda quota: quota.name):
+        hard = quota.spec.hard.get(resource) if quota.namespace == namespace else None
+        unread = 0 if read is None else amount(resource, quota.status.used.get(resource, 0)) - read
+        used = existing + max(0, unread)
+        if hard is not None and used + 1 > amount(resource, hard):
+            problem = f": {used} of {hard} {resource} used, and one more is needed"
+            return _refusal(quota, resource, problem, used, 1)
+    return None
+
+
+def _strip_quota_prefix(resource: str) -> str:
+    return resource.rpartition(_OF_CLASS)[2].removeprefix("requests.").removeprefix("limits.")
+
+
+def quota_use(pod: PodView, resource: str) -> int:
+    """Return how much the pod uses of a quota's resource, such as "limits.cpu"."""
+    if resource in (PODS, "count/pods"):
+        return 1
+    if resource.startswith("limits."):
+        limits = in_units(pod_limits(pod.pod, pod.accounting))
+        return limits.get(resource.removeprefix("limits."), 0)
+    return pod.requests.get(resource.removeprefix("requests."), 0)
+
+
+def _must_be_set(resource: str, pod: PodView) -> bool:
+    """Return whether a container lacks a request or limit that a quota requires it to set.
+
+    For example, a quota on "limits.cpu" requires a cpu limit in every container.
+
+    Upstream: Constraints.
+    """
+    kind, _, name = resource.rpartition(".")
+    if name not in (CPU, MEMORY) or kind not in ("", "requests", "limits"):
+        return False
+    whole = pod.pod.spec.resources if pod.accounting.pod_level else None
+    if whole and any(map(supported_at_pod_level, (*whole.requests, *whole.limits))):
+        return False
+    resources = [container.resources for container in containers_of(pod.pod.spec)]
+    return any(name not in (r.limits if kind == "limits" else r.requests) for r in resources)
+
+
+def _covers(quota: ResourceQuota, pod: Pod) -> bool:
+    scopes = [ScopedResourceSelectorRequirement(scope, "Exists") for scope in quota.spec.scopes]
+    if quota.spec.scope_selector is not None:
+        scopes += quota.spec.scope_selector.match_expressions
+    return all(_in_scope(scope, pod) for scope in scopes)
+
+
+def _in_scope(scope: ScopedResourceSelectorRequirement, pod: Pod) -> bool:
+    """Return whether the pod is in this quota scope. Upstream: podMatchesScopeFunc."""
+    match scope.scope_name:
+        case "NotTerminating":
+            return True
+        case "BestEffort":
+            return _best_effort(pod)
+        case "NotBestEffort":
+            return not _best_effort(pod)
+        case "PriorityClass":
+            name = pod.spec.priority_class_name
+            return {
+                "In": name in scope.values,
+                "NotIn": name not in scope.values,
+                "Exists": bool(name),
+                "DoesNotExist": not name,
+            }.get(scope.operator, False)
+        case "CrossNamespacePodAffinity":
+            return any(
+                term.namespaces or term.namespace_selector is not None
+                for term in _affinity_terms(pod)
+            )
+    return False
+
+
+def _best_effort(pod: Pod) -> bool:
+    """Return whether the pod has no cpu or memory requests or limits. Upstream: GetPodQOS."""
+    resources = [container.resources for container in containers_of(pod.spec)]
+    if pod.spec.resources is not None:
+        resources.append(pod.spec.resources)
+    return not any(
+        milli(values.get(name, 0))
+        for r in resources
+        for values in (r.requests, r.limits)
+        for name in (CPU, MEMORY)
+    )
+
+
+def _affinity_terms(pod: Pod) -> Iterator[PodAffinityTerm]:
+    affinity = pod.spec.affinity
+    for side in (affinity.pod_affinity, affinity.pod_anti_affinity) if affinity else ():
+        if side is not None:
+            yield from side.required
+            yield from (preferred.pod_affinity_term for preferred in side.preferred)
