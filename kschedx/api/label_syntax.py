@@ -1,7 +1,7 @@
 """Validation of label keys and values, with the error messages of the API machinery.
 
 Upstream: apimachinery pkg/api/validate/content/kube.go, dns.go, errors.go (v0.35.4).
-Differences: these are the messages of 1.35; `reword_for_version` returns those of older versions.
+Differences: the messages are those of 1.35, unless a caller names an older minor version.
 """
 
 import json
@@ -11,6 +11,8 @@ from typing import Final
 
 from kschedx.api.lazy_regex import lazy_compile
 
+WORDING: Final = 35
+"""The minor version that has introduced the current wording of the messages."""
 _MAX_NAME: Final = 63
 _MAX_SUBDOMAIN: Final = 253
 _NAME: Final = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
@@ -37,56 +39,52 @@ _SUBDOMAIN_RULE: Final = (
     "'.', and must start and end with an alphanumeric character (e.g. 'example.com', "
     f"regex used for validation is '{_SUBDOMAIN}')"
 )
-_MANY_SLASHES: Final = (
-    f"a valid label key {_NAME_RULE} with an optional DNS subdomain prefix and '/' "
-    "(e.g. 'example.com/MyName')"
-)
-_UNTIL_34: Final = (
-    ("a valid label key must", "a qualified name must"),
-    (f"must be no more than {_MAX_NAME} bytes", f"must be no more than {_MAX_NAME} characters"),
-    (
-        f"must be no more than {_MAX_SUBDOMAIN} bytes",
-        f"must be no more than {_MAX_SUBDOMAIN} characters",
-    ),
-)
+_PREFIX_RULE: Final = "with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')"
 
 
-def _too_long(text: str, limit: int) -> list[str]:
-    return [f"must be no more than {limit} bytes"] if len(text.encode()) > limit else []
+def _too_long(text: str, limit: int, minor: int) -> list[str]:
+    unit = "bytes" if minor >= WORDING else "characters"
+    return [f"must be no more than {limit} {unit}"] if len(text.encode()) > limit else []
 
 
 @lru_cache(maxsize=4096)
-def label_key_error(key: str) -> str:
+def label_key_error(key: str, minor: int = WORDING) -> str:
     """Return the validation errors of a label key, joined by "; ", or "" if it is valid."""
     parts = key.split("/")
     if len(parts) > 2:  # noqa: PLR2004  # a prefix and a name
-        return _MANY_SLASHES
+        subject = "a valid label key" if minor >= WORDING else "a qualified name"
+        return f"{subject} {_NAME_RULE} {_PREFIX_RULE}"
     name = parts[-1]
     complaints = []
     if len(parts) > 1:
-        complaints += [f"prefix part {each}" for each in _prefix_errors(parts[0])]
-    named = ["must be non-empty"] if not name else _too_long(name, _MAX_NAME)
+        complaints += [f"prefix part {each}" for each in _prefix_errors(parts[0], minor)]
+    named = ["must be non-empty"] if not name else _too_long(name, _MAX_NAME, minor)
     if _NAME_SHAPE.fullmatch(name) is None:
         named.append(_NAME_RULE)
     return "; ".join(complaints + [f"name part {each}" for each in named])
 
 
-def _prefix_errors(prefix: str) -> list[str]:
+def _prefix_errors(prefix: str, minor: int) -> list[str]:
     if not prefix:
         return ["must be non-empty"]
-    complaints = _too_long(prefix, _MAX_SUBDOMAIN)
+    complaints = _too_long(prefix, _MAX_SUBDOMAIN, minor)
     if _SUBDOMAIN_SHAPE.fullmatch(prefix) is None:
         complaints.append(_SUBDOMAIN_RULE)
     return complaints
 
 
 @lru_cache(maxsize=4096)
-def label_value_error(value: str) -> str:
+def label_value_error(value: str, minor: int = WORDING) -> str:
     """Return the validation errors of a label value, joined by "; ", or "" if it is valid."""
-    complaints = _too_long(value, _MAX_NAME)
-    if _VALUE_SHAPE.fullmatch(value) is None:
+    complaints = _too_long(value, _MAX_NAME, minor)
+    if not has_value_shape(value):
         complaints.append(_VALUE_RULE)
     return "; ".join(complaints)
+
+
+def has_value_shape(value: str) -> bool:
+    """Return whether a label value is valid, apart from its length."""
+    return _VALUE_SHAPE.fullmatch(value) is not None
 
 
 def is_label(key: str, value: str) -> bool:
@@ -140,11 +138,3 @@ def join_errors(complaints: Sequence[str]) -> str:
     """Join error messages into one line, without duplicates. Upstream: errors.Aggregate."""
     different = list(dict.fromkeys(complaints))
     return different[0] if len(different) == 1 else f"[{', '.join(different)}]"
-
-
-def reword_for_version(complaint: str, minor: int) -> str:
-    """Return the error message as Kubernetes 1.<minor> words it."""
-    if minor <= 34:  # noqa: PLR2004  # the last version with the old messages
-        for new, old in _UNTIL_34:
-            complaint = complaint.replace(new, old)
-    return complaint

@@ -12,6 +12,7 @@ from typing import Final, Self
 
 from kschedx.api.errors import UsageError
 from kschedx.api.label_syntax import (
+    WORDING,
     go_quote,
     invalid_value_error,
     join_errors,
@@ -73,6 +74,21 @@ class PreferredSchedulingTerm(Struct, frozen=True):
 class SelectorError(ValueError):
     """Error for an invalid selector, with the message that Kubernetes 1.35 gives."""
 
+    def message(self, minor: int) -> str:
+        """Return the message as Kubernetes 1.<minor> words it."""
+        return str(self)
+
+
+class _RequirementError(SelectorError):
+    """Error for an invalid requirement. Its `args` are the key, the operator and the values."""
+
+    def message(self, minor: int) -> str:
+        key, operator, values = self.args
+        return join_errors(_requirement_errors(key, operator, values, minor))
+
+    def __str__(self) -> str:
+        return self.message(WORDING)
+
 
 _NEEDS_VALUES: Final = "for 'in', 'notin' operators, values set can't be empty"
 _TAKES_NO_VALUES: Final = "values set must be empty for exists and does not exist"
@@ -80,16 +96,18 @@ _NEEDS_ONE_VALUE: Final = "for 'Gt', 'Lt' operators, exactly one value is requir
 _NEEDS_INTEGER: Final = "for 'Gt', 'Lt' operators, the value must be an integer"
 
 
-def _requirement_errors(key: str, operator: str, values: tuple[str, ...]) -> list[str]:
+def _requirement_errors(
+    key: str, operator: str, values: tuple[str, ...], minor: int = WORDING
+) -> list[str]:
     """Return the errors that labels.NewRequirement reports, in the same order."""
     if operator not in _OPERATORS:
         return [_unsupported_operator_error(operator, _OPERATORS)]
     complaints = []
-    if complaint := label_key_error(key):
+    if complaint := label_key_error(key, minor):
         complaints.append(invalid_value_error("key", key, complaint))
     complaints += _operator_errors(operator, values)
     for index, value in enumerate(values):
-        if complaint := label_value_error(value):
+        if complaint := label_value_error(value, minor):
             complaints.append(invalid_value_error(f"values[{index}][{key}]", value, complaint))
     return complaints
 
@@ -119,9 +137,8 @@ class Requirement:
 
     def __init__(self, key: str, operator: str, values: tuple[str, ...]) -> None:
         """Validate the requirement like labels.NewRequirement. Raises SelectorError."""
-        complaints = _requirement_errors(key, operator, values)
-        if complaints:
-            raise SelectorError(join_errors(complaints))
+        if _requirement_errors(key, operator, values):
+            raise _RequirementError(key, operator, values)
         self.key = key
         self.operator = operator
         self.values = frozenset(values)
@@ -210,9 +227,8 @@ def parse(selector: LabelSelector | None) -> Selector:
     if selector is None:
         return NOTHING
     for key, value in selector.match_labels.items():
-        complaints = _requirement_errors(key, IN, (value,))
-        if complaints:
-            raise SelectorError(join_errors(complaints))
+        if _requirement_errors(key, IN, (value,)):
+            raise _RequirementError(key, IN, (value,))
     return Selector(selector.match_labels, tuple(map(_expression, selector.match_expressions)))
 
 
@@ -268,10 +284,10 @@ def _field(requirement: NodeSelectorRequirement) -> tuple[str, bool, str]:
     return requirement.key, requirement.operator == IN, requirement.values[0]
 
 
-def term_errors(term: NodeSelectorTerm) -> Iterator[str]:
+def term_errors(term: NodeSelectorTerm, minor: int = WORDING) -> Iterator[str]:
     """Yield all validation errors of a node selector term, each with its field path."""
     for index, each in enumerate(term.match_expressions):
-        for complaint in _requirement_errors(each.key, each.operator, each.values):
+        for complaint in _requirement_errors(each.key, each.operator, each.values, minor):
             yield f"matchExpressions[{index}].{complaint}"
     for index, each in enumerate(term.match_fields):
         try:

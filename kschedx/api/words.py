@@ -41,13 +41,11 @@ Such a command can start in the middle of a line. Examples are ::error:: and ##[
 
 def join_names(names: Sequence[str], last: str = "and") -> str:
     """Join names as "a, b and c", or as "a, b, c and 4 more" if there are many."""
-    shown = list(names if len(names) == MAX_NAMES_LISTED + 1 else names[:MAX_NAMES_LISTED])
-    more = len(names) - len(shown)
-    if more:
-        return f"{', '.join(shown)} {last} {more} more"
-    if len(shown) <= 1:
-        return "".join(shown)
-    return f"{', '.join(shown[:-1])} {last} {shown[-1]}"
+    if len(names) > MAX_NAMES_LISTED + 1:
+        return f"{', '.join(names[:MAX_NAMES_LISTED])} {last} {len(names) - MAX_NAMES_LISTED} more"
+    if len(names) <= 1:
+        return "".join(names)
+    return f"{', '.join(names[:-1])} {last} {names[-1]}"
 
 
 def join_all(names: Sequence[str]) -> str:
@@ -115,12 +113,10 @@ def best_names(best: Sequence[str], others: Sequence[str] | None = None) -> str:
 
     If the list is cut, its count includes the worse choices. It is a minimum if those are unknown.
     """
-    short = few_names(best, "or")
-    if short == join_names(best, "or"):
-        return short
+    is_cut = few_names(best) != join_names(best)
     if others is None:
-        return " or at least ".join(short.rsplit(" or ", 1))
-    return few_names([*best, *others], "or")
+        return few_names(best, "or at least" if is_cut else "or")
+    return few_names([*best, *others] if is_cut else best, "or")
 
 
 def agree(count: int, singular: str, plural: str) -> str:

@@ -52,15 +52,19 @@ class AffinityTerm:
 class AffinityTerms(Record, eq=False):
     """A pod's parsed affinity and anti-affinity terms, both required and preferred.
 
-    If a term is invalid, the field that would hold it is left empty, and `error` is set.
+    If a term is invalid, the field that would hold it is left empty, and `errors` says why.
     """
 
     required: tuple[AffinityTerm, ...] = ()
     required_anti: tuple[AffinityTerm, ...] = ()
     preferred: tuple[AffinityTerm, ...] = ()
     preferred_anti: tuple[AffinityTerm, ...] = ()
-    error: str = ""
-    """Kubernetes' message for invalid terms, or empty. Upstream: framework.NewPodInfo."""
+    errors: tuple[tuple[str, SelectorError], ...] = ()
+    """The error of each group of terms that is invalid, with upstream's name for the group."""
+
+    def error_message(self, minor: int) -> str:
+        """Return the message of Kubernetes 1.<minor> for `errors`. Upstream: NewPodInfo."""
+        return join_errors([f"{name}: {error.message(minor)}" for name, error in self.errors])
 
 
 NO_TERMS: Final = AffinityTerms()
@@ -108,7 +112,7 @@ def _selector_shape(selector: LabelSelector | None) -> object:
 @lru_cache(maxsize=16384)
 def _parse_terms(shape: _AffinityShape) -> AffinityTerms:
     together, apart = shape.affinity.pod_affinity, shape.affinity.pod_anti_affinity
-    complaints: list[str] = []
+    errors: list[tuple[str, SelectorError]] = []
 
     def parse_term(
         name: str, terms: Iterable[tuple[PodAffinityTerm, int]]
@@ -116,7 +120,7 @@ def _parse_terms(shape: _AffinityShape) -> AffinityTerms:
         try:
             return tuple(AffinityTerm(term, shape.namespace, weight) for term, weight in terms)
         except SelectorError as refused:
-            complaints.append(f"{name}: {refused}")
+            errors.append((name, refused))
             return ()
 
     terms = (
@@ -125,7 +129,7 @@ def _parse_terms(shape: _AffinityShape) -> AffinityTerms:
         parse_term("preferredAffinityTerms", _preferred_terms(together)),
         parse_term("preferredAntiAffinityTerms", _preferred_terms(apart)),
     )
-    return AffinityTerms(*terms, error=join_errors(complaints) if complaints else "")
+    return AffinityTerms(*terms, errors=tuple(errors))
 
 
 def _required_terms(side: PodAffinity | None) -> Iterable[tuple[PodAffinityTerm, int]]:

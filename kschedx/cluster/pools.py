@@ -154,11 +154,14 @@ def _pool_keys(keys: tuple[str, ...]) -> list[str]:
     return known or sorted(filter(POOL_KEY.search, keys))
 
 
+def _instance_type(node: Node) -> str:
+    name = node.labels.get(INSTANCE_TYPE, "")
+    return "" if name in ("k3s", "rke2") else name  # they put their own name there
+
+
 def machine_type(node: Node) -> str:
     """Return the node's instance type, or else its size."""
-    name = node.labels.get(INSTANCE_TYPE, "")
-    # k3s and RKE2 put their own name there.
-    return machine_size(node) if name in ("", "k3s", "rke2") else name
+    return _instance_type(node) or machine_size(node)
 
 
 def machine_size(node: Node) -> str:
@@ -255,7 +258,7 @@ def _size_descriptions(node: Node) -> Iterator[str]:
     """Yield ever longer descriptions of the node's hardware."""
     cpu, memory, gpus = _size(node)
     parts = [f"{gpus}gpu"] if gpus else []
-    yield machine_type(node) if " " not in machine_type(node) else "".join(parts)
+    yield _instance_type(node) or "".join(parts)
     for part in (f"{show(CPU, cpu)}cpu", show(MEMORY, memory)):
         parts.append(part)
         yield "-".join(parts)

@@ -19,7 +19,8 @@ class ObjectName(Record, order=True):
     name: str
 
     def __str__(self) -> str:
-        return f"{self.kind} {self.namespace}/{self.name}".replace(" /", " ")
+        key = f"{self.namespace}/{self.name}" if self.namespace else self.name
+        return f"{self.kind} {key}"
 
     @classmethod
     def of(cls, item: Object) -> Self:

@@ -35,17 +35,17 @@ class RefusalKind(NamedTuple):
     noun: str = ""
     cause: str = "{it} forbids {them}"
     """The reason, in which {it} is the object that `noun` names, and {them} is what is refused."""
+    article: str = "a"
 
     def it(self, name: str) -> str:
-        article = "an" if self.noun.startswith("a") else "a"
-        return f"{self.noun} {name}" if name else f"{article} {self.noun}"
+        return f"{self.noun} {name}" if name else f"{self.article} {self.noun}"
 
 
 _K: Final = RefusalKind
 _MISSING, _DENIES = "{it} does not exist", "{it} denies {them}"
 KINDS: Final = {
-    WEBHOOK_FAILS: _K(Meaning.WEBHOOK_FAILED, "admission webhook", "the call to {it} fails"),
-    "webhook-denies": _K(Meaning.WEBHOOK_DENIED, "admission webhook", _DENIES),
+    WEBHOOK_FAILS: _K(Meaning.WEBHOOK_FAILED, "admission webhook", "the call to {it} fails", "an"),
+    "webhook-denies": _K(Meaning.WEBHOOK_DENIED, "admission webhook", _DENIES, "an"),
     "admission-policy-denies": _K(Meaning.POLICY_DENIED, "ValidatingAdmissionPolicy", _DENIES),
     "priority-class-missing": _K(Meaning.NO_PRIORITY_CLASS, "PriorityClass", _MISSING),
     "runtime-class-missing": _K(Meaning.NO_RUNTIME_CLASS, "RuntimeClass", _MISSING),

@@ -46,9 +46,17 @@ class Unit(Record):
         return cls(resource, _MI, "Mi") if request >= _MI else cls(resource, _KI, "Ki")
 
     @property
+    def is_gpu(self) -> bool:
+        return self.resource.endswith("/gpu")
+
+    @property
     def noun(self) -> str:
         """The resource's name in a sentence, such as "cpu" or "GPUs"."""
-        return "GPUs" if self.resource.endswith("/gpu") else self.resource
+        return "GPUs" if self.is_gpu else self.resource
+
+    def noun_for(self, value: int) -> str:
+        """Return the resource's name after an amount, such as "GPU" for 1."""
+        return "GPU" if self.is_gpu and value == 1 else self.noun
 
     def number(self, value: int, *, needed: bool = False) -> str:
         """Format an amount without the resource's name, such as "1500m".
@@ -65,5 +73,4 @@ class Unit(Record):
 
     def amount(self, value: int, *, needed: bool = False) -> str:
         """Format an amount with the resource's name, such as "1500m cpu" or "1 GPU"."""
-        noun = "GPU" if self.noun == "GPUs" and value == 1 else self.noun
-        return f"{self.number(value, needed=needed)} {noun}"
+        return f"{self.number(value, needed=needed)} {self.noun_for(value)}"

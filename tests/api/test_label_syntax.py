@@ -6,7 +6,6 @@ from kschedx.api.label_syntax import (
     join_errors,
     label_key_error,
     label_value_error,
-    reword_for_version,
 )
 
 NAME = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]"
@@ -112,8 +111,9 @@ def test_several_errors_are_joined_without_duplicates() -> None:
 
 
 def test_label_errors_use_the_wording_of_the_version() -> None:
-    slashes, long = label_key_error("a/b/c"), label_key_error("n" * 64)
+    slashes, long = "a/b/c", "n" * 64
 
-    assert (reword_for_version(slashes, 35), reword_for_version(long, 35)) == (slashes, long)
-    assert reword_for_version(slashes, 34).startswith("a qualified name must consist of")
-    assert reword_for_version(long, 34) == "name part must be no more than 63 characters"
+    assert label_key_error(slashes, 35).startswith("a valid label key must consist of")
+    assert label_key_error(long, 35) == "name part must be no more than 63 bytes"
+    assert label_key_error(slashes, 34).startswith("a qualified name must consist of")
+    assert label_key_error(long, 34) == "name part must be no more than 63 characters"

@@ -86,7 +86,7 @@ def _reached_stages(workflow: Place) -> Stages:
             continue
         seen.add(key)
         if place is None:
-            yield f"it has no template {name}".rstrip()
+            yield f"it has no template {name}" if name else "it has no template"
         elif unread := _first_of(place, (*WORKFLOW_UNREAD, "containerSet")):
             yield f"the field {unread} of template {name} is not modelled"
         elif has_pod:

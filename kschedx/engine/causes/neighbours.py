@@ -1,6 +1,6 @@
 """Causes related to other pods: pod affinity, pod anti-affinity and topology spread."""
 
-from typing import ClassVar
+from typing import Any, ClassVar
 
 from kschedx.api.words import format_count
 from kschedx.engine.causes.cause import Cause, Outcome
@@ -12,6 +12,11 @@ class AffinityUnreadable(Cause):
     code: ClassVar[str] = "affinity-unreadable"
     complaint: str
     """The validation error, as Kubernetes words it."""
+    old_complaint: str = ""
+    """The same error in the words of Kubernetes before 1.35; empty if they do not differ."""
+
+    def facts(self) -> dict[str, Any]:
+        return {"complaint": self.complaint}
 
     def sentence(self) -> str:
         return f"the pod's affinity is invalid: {self.complaint}"

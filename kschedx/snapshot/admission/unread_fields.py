@@ -14,10 +14,9 @@ T = TypeVar("T", bound=Object)
 ACCOUNT: Final = "kschedx.io/service-account"
 """The annotation with the ServiceAccount that the template of a manifest names."""
 _UNKNOWN: Final = "kschedx.io/unknown-fields"
-"""The annotation with the unknown fields of a manifest, and a hash of their values.
-
-It is not saved.
-"""
+"""The annotation that names the unknown fields of a manifest. It is not saved."""
+_UNKNOWN_VALUES: Final = "kschedx.io/unknown-values"
+"""The annotation with a hash of those fields, so that a change of their values shows."""
 
 
 def account_in(item: Object, whole: Any) -> str | None:
@@ -59,10 +58,13 @@ def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str
 def with_unknown_fields(item: T, whole: Any) -> T:
     """Return an operator's resource with an annotation for the fields that no known CRD defines."""
     found = sorted(_unknown_fields(item.kind_name, "", whole), key=repr)
+    if not found:
+        return item
     paths = few_names(sorted({path for path, _ in found}))
-    return with_annotation(item, _UNKNOWN, f"{hash(repr(found))} {paths}") if found else item
+    item = with_annotation(item, _UNKNOWN_VALUES, str(hash(repr(found))))
+    return with_annotation(item, _UNKNOWN, paths)
 
 
 def unknown_fields_of(item: Object | None) -> str:
     """Return the paths that `with_unknown_fields` has found, for the user, or else ""."""
-    return printable(item.metadata.annotations.get(_UNKNOWN, "").partition(" ")[2]) if item else ""
+    return printable(item.metadata.annotations.get(_UNKNOWN, "")) if item else ""

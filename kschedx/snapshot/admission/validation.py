@@ -16,7 +16,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import nano
 from kschedx.api.release import Release
-from kschedx.api.validation import IMMUTABLE, RECREATE_IT, InvalidField
+from kschedx.api.validation import RECREATE_IT, InvalidField
 from kschedx.api.words import join_names
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Rollable, Workload
@@ -49,7 +49,7 @@ def immutable_in_workload(
     if BY_TYPE[type(before)].custom:
         for refused in update.item.validate_update(before, update.fields, update.template_fields):
             name = refused.top_field
-            changed = _changes_of(name, update) if refused.why == IMMUTABLE else iter(())
+            changed = _changes_of(name, update) if refused.needs_recreation else iter(())
             yield next(changed, refused)
         return
     found = list(_refused_changes(before, update, server))

@@ -250,7 +250,7 @@ class SnapshotBuilder:
         try:
             item = convert(value, kind.type)
         except WrongTypeError as error:
-            raise _wrong_type(str(error), value, kind, source) from error
+            raise _wrong_type(error, value, kind, source) from error
         self.add(kind, item, source, value)
 
     def notes(self) -> Iterator[str]:
@@ -325,16 +325,8 @@ class SnapshotBuilder:
         return max(parsed)[1] if parsed else None
 
 
-def _wrong_type(problem: str, value: Any, kind: Kind, source: Source) -> KschedxError:
+def _wrong_type(error: WrongTypeError, value: Any, kind: Kind, source: Source) -> KschedxError:
     parts = value_at(value, "metadata.namespace"), value_at(value, "metadata.name")
     key = "/".join(part for part in parts if isinstance(part, str) and part)
-    message = printable(f"{source}: {kind.name}{' ' if key else ''}{key}: {problem}")
-    if problem.endswith("is not a quantity"):
-        hint = "a quantity looks like 500m, 2 or 1.5Gi"
-        if "{{" in problem:
-            hint = "render the template first, for example with helm template"
-        return KschedxError("not-a-quantity", message, hint=hint)
-    unquoted = problem.endswith(
-        ("expected a string, found a number", "expected a string, found a boolean")
-    )
-    return KschedxError("wrong-type", message, hint="put it in quotes" if unquoted else None)
+    message = printable(f"{source}: {kind.name}{' ' if key else ''}{key}: {error}")
+    return KschedxError(error.code, message, hint=error.hint)

@@ -56,6 +56,14 @@ _ACTUAL: Final = {
 class WrongTypeError(ValueError):
     """Error for a value of the wrong type. The message names the field and the problem."""
 
+    def __init__(
+        self, problem: str, path: str = "", code: str = "wrong-type", hint: str | None = None
+    ) -> None:
+        super().__init__(f"{path.removeprefix('.')}: {problem}" if path else problem)
+        self.path = path
+        self.code = code
+        self.hint = hint
+
 
 def convert(value: Any, cls: type[T]) -> T:
     """Convert plain values to `cls`. Raises WrongTypeError for the first value of a wrong type."""
@@ -100,12 +108,11 @@ def _fit(value: Any, wanted: types.Type, path: str) -> Any:
         value = BOOLEAN_WORDS.get(value, value)
     expected, accepted = _JSON_TYPES[type(wanted)]
     if type(value) not in accepted:
-        raise _wrong_type(path, expected, value)
+        lacks_quotes = str in accepted and isinstance(value, int | float)
+        raise _wrong_type(path, expected, value, "put it in quotes" if lacks_quotes else None)
     if isinstance(wanted, types.IntType) and not _in_range(value, wanted):
         bits = 32 if wanted.le == MAX_INT32 else 64
-        raise WrongTypeError(
-            f"{path.removeprefix('.')}: {str(value)[:60]} does not fit into {bits} bits"
-        )
+        raise WrongTypeError(f"{str(value)[:60]} does not fit into {bits} bits", path)
     if isinstance(wanted, types.StructType):
         fields = field_types(wanted.cls)
         return {
@@ -135,7 +142,10 @@ def _fit_union(value: Any, wanted: types.UnionType, path: str) -> Any:
     if isinstance(value, int) and not quantity:
         return _fit(value, next(o for o in others if isinstance(o, types.IntType)), path)
     if quantity and not is_quantity(value):
-        raise WrongTypeError(f"{path.removeprefix('.')}: {value[:60]!r} is not a quantity")
+        hint = "a quantity looks like 500m, 2 or 1.5Gi"
+        if "{{" in f"{path} {value[:60]}":
+            hint = "render the template first, for example with helm template"
+        raise WrongTypeError(f"{value[:60]!r} is not a quantity", path, "not-a-quantity", hint)
     return value
 
 
@@ -155,9 +165,8 @@ def _step(path: str, key: str) -> str:
     return f"{path}[{key}]" if "." in key else f"{path}.{key}"
 
 
-def _wrong_type(path: str, expected: str, value: Any) -> WrongTypeError:
-    problem = f"expected {expected}, found {_ACTUAL[type(value)]}"
-    return WrongTypeError(f"{path.removeprefix('.')}: {problem}" if path else problem)
+def _wrong_type(path: str, expected: str, value: Any, hint: str | None = None) -> WrongTypeError:
+    return WrongTypeError(f"expected {expected}, found {_ACTUAL[type(value)]}", path, hint=hint)
 
 
 class Written(Record):

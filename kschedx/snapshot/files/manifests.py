@@ -33,6 +33,7 @@ from kschedx.snapshot.admission.unread_fields import with_unknown_fields, with_u
 from kschedx.snapshot.custom_resources import CustomResource
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.built_in import BuiltInManifest
+from kschedx.snapshot.files.convert import WrongTypeError
 from kschedx.snapshot.files.decode import read_document
 from kschedx.snapshot.files.hooks import Hook, HookRules
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
@@ -366,31 +367,30 @@ def _is_plain(document: Document) -> bool:
     """
     if b"kind" not in document.content or not split([document])[0]:
         return False
+    if (error := _error_in(document)) is None:
+        return True
+    is_template = error.code == "template-not-rendered" or b"{{" in document.content
+    return not is_template and not _needs_variables(document)
+
+
+def _error_in(document: Document) -> KschedxError | None:
+    """Return why the document cannot be read; None if it can."""
     try:
         read_document(document, ManifestBuilder(DEFAULT_NAMESPACE, skips_patches=True))
     except KschedxError as error:
-        is_template = error.code == "template-not-rendered" or b"{{" in document.content
-        return not is_template and not _needs_variables(document)
-    return True
-
-
-def _problem(document: Document) -> str:
-    """Return why the document cannot be read; empty if it can."""
-    try:
-        read_document(document, ManifestBuilder(DEFAULT_NAMESPACE, skips_patches=True))
-    except KschedxError as error:
-        return str(error)
-    return ""
+        return error
+    return None
 
 
 def _needs_variables(document: Document) -> bool:
     """Return whether a variable of Flux is what keeps the document from being read."""
     text = document.content.decode(errors="replace")
-    if not VARIABLE.search(text) or not (problem := _problem(document)):
+    if not VARIABLE.search(text) or not (error := _error_in(document)):
         return False
-    keys = {match[1] for match in KEY_OF_VARIABLE.finditer(text)}
+    keys = tuple(match[1] for match in KEY_OF_VARIABLE.finditer(text))
+    path = error.__cause__.path if isinstance(error.__cause__, WrongTypeError) else ""
     filled = replace(document, content=VARIABLE.sub("1", text).encode())
-    return any(f"{key}: " in problem for key in keys) or not _problem(filled)
+    return path.endswith(keys) or not _error_in(filled)
 
 
 def parse_manifests(text: str, namespace: str | None = None) -> Manifests:

@@ -69,6 +69,8 @@ MAX_DELAY_SECONDS: Final = 60.0
 _HANDSHAKE_SECONDS: Final = 0.002
 _MIN_CONNECTIONS: Final = 3
 _SHORT_BYTES: Final = 1024
+_MAX_STATUS_LENGTH: Final = 304
+"""Maximum length of a quoted HTTP status with the server's message."""
 _OK: Final = 200
 _FORBIDDEN: Final = 403
 _NOT_FOUND: Final = 404
@@ -486,11 +488,11 @@ def _status_error(shown: str, path: str, answer: HttpResponse) -> KschedxError:
         message = msgspec.json.decode(answer.body, type=_Status).message
     except (msgspec.DecodeError, RecursionError):
         message = ""
-    text = " ".join(str(message or "").split())[:300]
+    text = " ".join([str(answer.status), *str(message or "").split()])[:_MAX_STATUS_LENGTH].rstrip()
     busy = answer.status == _TOO_MANY_REQUESTS
     return KschedxError(
         "api-busy" if busy else "api-failed",
-        f"{shown}: {path.partition('?')[0]} returned {answer.status} {text}".rstrip(),
+        f"{shown}: {path.partition('?')[0]} returned {text}",
         hint="try again later" if busy or answer.status >= _SERVER_ERROR else None,
     )
 

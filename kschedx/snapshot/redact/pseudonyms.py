@@ -7,7 +7,7 @@ other integers in the same order, because selectors compare them (Gt, Lt).
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 
-from kschedx.api.label_syntax import label_key_error, label_value_error
+from kschedx.api.label_syntax import has_value_shape, label_key_error, label_value_error
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import short_name
 from kschedx.api.numbers import parse_integer
@@ -229,12 +229,11 @@ def _as_invalid(value: str, pseudonym: str) -> str:
 
     For example, a value that is too long gets a pseudonym that is too long.
     """
-    complaint = label_value_error(value)
-    if not complaint or parse_integer(value) is not None:
+    if not label_value_error(value) or parse_integer(value) is not None:
         return pseudonym
     if len(value.encode()) > _MAX_VALUE:
         pseudonym = pseudonym.ljust(_MAX_VALUE + 1, "x")
-    return f"!{pseudonym}" if "valid label" in complaint else pseudonym
+    return pseudonym if has_value_shape(value) else f"!{pseudonym}"
 
 
 def split_image(image: str) -> tuple[str, str, str]:

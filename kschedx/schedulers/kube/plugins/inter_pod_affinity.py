@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.api.core import Namespace
-from kschedx.api.label_syntax import reword_for_version
+from kschedx.api.label_syntax import WORDING
 from kschedx.api.plugin_args import InterPodAffinityArgs, read_args, unusable_args
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
@@ -400,7 +400,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         terms = pod.affinity
         theirs = [term for term, _ in cluster.terms_that_may_repel(pod)]
         # Without terms of its own, the pod skips this filter unless some node repels it.
-        if terms.error or terms.required or (theirs and not terms.required_anti):
+        if terms.errors or terms.required or (theirs and not terms.required_anti):
             return None
         selectors = (term.namespace_selector for term in terms.required_anti)
         if not all(selector is NOTHING or selector.empty for selector in selectors):
@@ -408,8 +408,9 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         return frozenset(term.topology_key for term in (*terms.required_anti, *theirs))
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
-        if pod.affinity.error:
-            return Prepared(rejects=(AffinityUnreadable(pod.affinity.error),))
+        if pod.affinity.errors:
+            new, old = pod.affinity.error_message(WORDING), pod.affinity.error_message(WORDING - 1)
+            return Prepared(rejects=(AffinityUnreadable(new, "" if old == new else old),))
         state = _AffinityState.of(pod, cluster, self.release)
         return Prepared(state) if state.matters else SKIP
 
@@ -445,8 +446,8 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         prefers = any(side.preferred for side in sides if side is not None)
         if self.ignore_preferred_terms_of_existing_pods and not prefers:
             return None
-        if pod.affinity.error:
-            complaint = reword_for_version(pod.affinity.error, self.release.minor)
+        if pod.affinity.errors:
+            complaint = pod.affinity.error_message(self.release.minor)
             raise CycleError(
                 f'running PreScore plugin "{self.name}": failed to parse pod: {complaint}'
             )

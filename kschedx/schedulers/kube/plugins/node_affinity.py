@@ -7,7 +7,7 @@ Differences: none.
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, NamedTuple, Self
 
-from kschedx.api.label_syntax import join_errors, reword_for_version
+from kschedx.api.label_syntax import join_errors
 from kschedx.api.plugin_args import NodeAffinityArgs, read_args, unusable_args
 from kschedx.api.pod import NodeAffinity as NodeAffinityRules
 from kschedx.api.release import Release
@@ -55,7 +55,9 @@ class _WeightedTerm(NamedTuple):
     term: NodeTerm
 
 
-def _parse_preferred(terms: Sequence[PreferredSchedulingTerm]) -> tuple[_WeightedTerm, ...]:
+def _parse_preferred(
+    terms: Sequence[PreferredSchedulingTerm], minor: int
+) -> tuple[_WeightedTerm, ...]:
     """Parse preferred terms, ignoring empty ones and those with weight 0.
 
     Raises SelectorError for an invalid term.
@@ -68,7 +70,7 @@ def _parse_preferred(terms: Sequence[PreferredSchedulingTerm]) -> tuple[_Weighte
         if term.valid:
             weighted.append(_WeightedTerm(each.weight, term))
         else:
-            complaints += [f"[{index}].{text}" for text in term_errors(each.preference)]
+            complaints += [f"[{index}].{text}" for text in term_errors(each.preference, minor)]
     if complaints:
         raise SelectorError(join_errors(complaints))
     return tuple(weighted)
@@ -95,7 +97,7 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
             if not term.valid and (term.term.match_expressions or term.term.match_fields):
                 raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed")
         try:
-            return cls(release, required, _parse_preferred(added.preferred))
+            return cls(release, required, _parse_preferred(added.preferred, release.minor))
         except SelectorError:
             raise unusable_args(cls.name, "addedAffinity: a term cannot be parsed") from None
 
@@ -135,10 +137,11 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         """
         rules = pod.pod.spec.node_affinity
         try:
-            of_pod = _parse_preferred(rules.preferred) if rules is not None else ()
+            of_pod = (
+                _parse_preferred(rules.preferred, self.release.minor) if rules is not None else ()
+            )
         except SelectorError as error:
-            problem = reword_for_version(str(error), self.release.minor)
-            raise CycleError(f'running PreScore plugin "{self.name}": {problem}') from None
+            raise CycleError(f'running PreScore plugin "{self.name}": {error}') from None
         return (*self.added_preferred, *of_pod) or None
 
     def score(self, state: Sequence[_WeightedTerm], node: NodeView) -> int:

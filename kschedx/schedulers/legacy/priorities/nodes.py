@@ -11,7 +11,7 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any, ClassVar, Final
 
-from kschedx.api.label_syntax import go_quote, label_value_error, reword_for_version
+from kschedx.api.label_syntax import go_quote, label_value_error
 from kschedx.api.node import PREFER_NO_SCHEDULE, reported_name, short_name
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Toleration
@@ -108,11 +108,8 @@ def _error_in(expressions: Sequence[NodeSelectorRequirement]) -> str:
         for value in expression.values:
             if expression.operator in (GREATER_THAN, LESS_THAN) and parse_integer(value) is None:
                 return "for 'Gt', 'Lt' operators, the value must be an integer"
-            if complaint := label_value_error(value):
-                return (
-                    f"invalid label value: {go_quote(value)}: "
-                    f"{reword_for_version(complaint, minor=11)}"
-                )
+            if complaint := label_value_error(value, minor=11):
+                return f"invalid label value: {go_quote(value)}: {complaint}"
     return "a preferred node affinity term cannot be parsed"
 
 

@@ -13,7 +13,6 @@ import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
-from kschedx.api.label_syntax import reword_for_version
 from kschedx.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_args
 from kschedx.api.pod import TopologySpreadConstraint
 from kschedx.api.record import Record, cached_property, replace
@@ -326,7 +325,7 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
         try:
             return spread_constraints(pod, self.defaults, action, cluster.snapshot, self.release)
         except SelectorError as error:
-            text = reword_for_version(str(error), self.release.minor)
+            text = error.message(self.release.minor)
             raise CycleError(f"{failure} topology spread constraints: {text}") from None
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
