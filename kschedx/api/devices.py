@@ -12,6 +12,7 @@ import msgspec
 from kschedx.api.meta import Object, ObjectMeta, Struct
 from kschedx.api.node import Taint
 from kschedx.api.numbers import Int64
+from kschedx.api.pod import Toleration
 from kschedx.api.quantity import Quantity
 from kschedx.api.selectors import NodeSelector
 
@@ -40,12 +41,8 @@ class DeviceClass(Object, frozen=True, kw_only=True):
     spec: DeviceClassSpec = DeviceClassSpec()
 
 
-class DeviceToleration(Struct, frozen=True):
-    key: str = ""
-    operator: str = ""
-    value: str = ""
-    effect: str = ""
-    toleration_seconds: Int64 | None = None
+class DeviceToleration(Toleration, frozen=True):
+    """A toleration for the taints of devices."""
 
 
 class CapacityRequirements(Struct, frozen=True):

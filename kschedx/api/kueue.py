@@ -6,7 +6,7 @@ Differences: only the fields that affect admission. The defaults are those of Ku
 
 from typing import Final
 
-from kschedx.api.meta import LabelSelector, Object, StringMap, Struct
+from kschedx.api.meta import Condition, LabelSelector, Object, StringMap, Struct
 from kschedx.api.node import Taint
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate, ResourceList, Toleration
@@ -29,11 +29,7 @@ TRY_NEXT_FLAVOR: Final = "TryNextFlavor"
 MAY_STOP_SEARCH: Final = "MayStopSearch"
 
 
-class KueueCondition(Struct, frozen=True):
-    type: str = ""
-    status: str = ""
-    reason: str = ""
-    message: str = ""
+class KueueCondition(Condition, frozen=True):
     last_transition_time: str | None = None
 
 

@@ -6,7 +6,7 @@ import msgspec
 from msgspec.structs import force_setattr
 
 from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.meta import Object, StringMap, Struct
+from kschedx.api.meta import Condition, Object, StringMap, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.quantity import Quantity
 from kschedx.api.record import replace
@@ -71,12 +71,9 @@ _NOT_READY_PHRASES: Final = (
 """Why a kubelet is not Ready, the gravest first. Upstream: pkg/kubelet/runtime.go (v1.35.4)."""
 
 
-class NodeCondition(Struct, frozen=True):
-    type: str = ""
-    status: str = ""
-    reason: str = ""
-    message: str = ""
-    """The condition's message, reduced to a known phrase, because it may contain sensitive data."""
+class NodeCondition(Condition, frozen=True):
+    """A condition whose message is reduced to a known phrase, as it may contain sensitive data."""
+
     last_transition_time: str | None = None
     last_heartbeat_time: str | None = None
 

@@ -7,7 +7,7 @@ from typing import Any, Final, Self
 import msgspec
 from msgspec.structs import force_setattr
 
-from kschedx.api.meta import LabelSelector, Object, ObjectMeta, StringMap, Struct
+from kschedx.api.meta import Condition, LabelSelector, Object, ObjectMeta, StringMap, Struct
 from kschedx.api.numbers import Int32, Int64
 from kschedx.api.quantity import Quantity, is_quantity
 from kschedx.api.record import replace
@@ -353,11 +353,7 @@ class PodSpec(Struct, frozen=True):
         return self.node_affinity.required if self.node_affinity else None
 
 
-class PodCondition(Struct, frozen=True):
-    type: str = ""
-    status: str = ""
-    reason: str = ""
-    message: str = ""
+class PodCondition(Condition, frozen=True):
     last_transition_time: str | None = None
 
 

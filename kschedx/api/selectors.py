@@ -33,10 +33,8 @@ LESS_THAN: Final = "Lt"
 _OPERATORS: Final = (IN, NOT_IN, EXISTS, DOES_NOT_EXIST, GREATER_THAN, LESS_THAN)
 
 
-class NodeSelectorRequirement(Struct, frozen=True):
-    key: str = ""
-    operator: str = ""
-    values: tuple[str, ...] = ()
+class NodeSelectorRequirement(LabelSelectorRequirement, frozen=True):
+    """A requirement for a node's label or field. It also allows the operators Gt and Lt."""
 
 
 class NodeSelectorTerm(Struct, frozen=True):
@@ -359,7 +357,7 @@ def _selector_usage_error(text: str, why: str) -> UsageError:
     )
 
 
-def show_requirement(requirement: NodeSelectorRequirement | LabelSelectorRequirement) -> str:
+def show_requirement(requirement: LabelSelectorRequirement) -> str:
     """Format a requirement as text, such as "disk in (ssd)", "gen > 3" or "pool exists"."""
     key, operator = requirement.key, requirement.operator
     values = ", ".join(value or '""' for value in requirement.values)

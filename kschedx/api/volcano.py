@@ -7,7 +7,7 @@ these defaults.
 
 from typing import Final
 
-from kschedx.api.meta import LabelSelector, Object, Struct
+from kschedx.api.meta import Condition, LabelSelector, Object, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate, ResourceList
 
@@ -76,11 +76,7 @@ class PodGroupSpec(Struct, frozen=True):
     sub_group_policy: tuple[SubGroupPolicy, ...] = ()
 
 
-class PodGroupCondition(Struct, frozen=True):
-    type: str = ""
-    status: str = ""
-    reason: str = ""
-    message: str = ""
+class PodGroupCondition(Condition, frozen=True):
     last_transition_time: str | None = None
 
 

@@ -7,14 +7,14 @@ not keep the full message.
 
 import re
 from collections.abc import Iterator, Mapping
-from typing import Final, Protocol, Self
+from typing import Final, Self
 
 from kschedx.api.caching import cached_for_last
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.credentials import without_credentials
 from kschedx.api.event import Event
 from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.meta import Object
+from kschedx.api.meta import Condition, Object
 from kschedx.api.record import Record, replace
 from kschedx.cluster.clock import Calendar, age_of, format_roughly
 from kschedx.cluster.statements import Origin, Statement
@@ -41,17 +41,6 @@ _LONG_VALUE: Final = lazy_compile(r"\{[^{}]{80,}\}")
 _ECHO: Final = lazy_compile(r'Error: \w+|Back-off (pulling image "\S+"|restarting failed .*)')
 _GROWING_GROUP: Final = lazy_compile(r"\{(\S+) \d+->\d+")
 _CLAUSE: Final = lazy_compile(r"[^\s:;,.].*?(?=[:;,.] | : |$)")
-
-
-class Condition(Protocol):
-    """A condition of any kind of object."""
-
-    @property
-    def type(self) -> str: ...
-    @property
-    def reason(self) -> str: ...
-    @property
-    def message(self) -> str: ...
 
 
 class Reported(Record):

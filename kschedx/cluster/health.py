@@ -4,14 +4,13 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.lease import NODE_LEASES, Lease
-from kschedx.api.meta import Object
-from kschedx.api.node import Node, NodeCondition
+from kschedx.api.meta import Condition, Object
+from kschedx.api.node import Node
 from kschedx.api.pod import SUCCEEDED, ContainerStatus, Pod, Terminated
 from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record
 from kschedx.api.storage import VolumeAttachment
 from kschedx.api.words import agree, few_names, format_count
-from kschedx.api.workloads.workload import WorkloadCondition
 from kschedx.cluster.clock import age_of, format_age, format_roughly
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.pools import status_map
@@ -75,7 +74,7 @@ def fault_of(item: Object, cluster: ClusterView) -> Fault | None:
     return None
 
 
-def condition_fault(item: Object, condition: WorkloadCondition | NodeCondition) -> Fault:
+def condition_fault(item: Object, condition: Condition) -> Fault:
     """Return a condition in the words for the faults of its object, without judging it."""
     report = Reported.of_condition(item, condition)
     stated = f"{condition.type}={condition.status}"

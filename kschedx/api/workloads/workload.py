@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
 
-from kschedx.api.meta import LabelSelector, Object, OwnerReference, Struct
+from kschedx.api.meta import Condition, LabelSelector, Object, OwnerReference, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import replace
@@ -42,11 +42,7 @@ class RunCounts(NamedTuple):
     failed: int = 0
 
 
-class WorkloadCondition(Struct, frozen=True):
-    type: str = ""
-    status: str = ""
-    reason: str = ""
-    message: str = ""
+class WorkloadCondition(Condition, frozen=True):
     last_transition_time: str | None = None
     observed_generation: Int64 = 0
 
