@@ -14,6 +14,8 @@ from kschedx.api.record import replace
 NO_SCHEDULE: Final = "NoSchedule"
 NO_EXECUTE: Final = "NoExecute"
 PREFER_NO_SCHEDULE: Final = "PreferNoSchedule"
+TAINT_PREFIX: Final = "node.kubernetes.io/"
+"""The start of the keys of the taints that Kubernetes itself sets."""
 
 
 class Taint(Struct, frozen=True):

@@ -12,9 +12,10 @@ import msgspec
 from kschedx.api.lazy_regex import lazy_compile
 
 MAX_INT32: Final = 2**31 - 1
+MIN_INT64: Final = -(2**63)
 MAX_INT64: Final = 2**63 - 1
 Int32 = Annotated[int, msgspec.Meta(ge=-(2**31), le=MAX_INT32)]
-Int64 = Annotated[int, msgspec.Meta(ge=-(2**63), le=MAX_INT64)]
+Int64 = Annotated[int, msgspec.Meta(ge=MIN_INT64, le=MAX_INT64)]
 
 _INTEGER: Final = lazy_compile(r"([+-]?)0*(\d{1,19})", re.ASCII)
 
@@ -25,7 +26,7 @@ def parse_integer(text: str) -> int | None:
     if match is None:
         return None
     value = int(match[1] + match[2])
-    return value if -MAX_INT64 - 1 <= value <= MAX_INT64 else None
+    return value if MIN_INT64 <= value <= MAX_INT64 else None
 
 
 def scaled_value(value: int | str | None, total: int, *, default: int | str, round_up: bool) -> int:

@@ -1,8 +1,13 @@
 """Disruption budgets, limit ranges and quotas. Upstream: api/policy/v1, api/core/v1 (v1.35.4)."""
 
+from typing import Final
+
 from kschedx.api.meta import IntOrString, LabelSelector, Object, Struct
 from kschedx.api.numbers import Int32, Int64
 from kschedx.api.quantity import Quantity
+
+OF_STORAGE_CLASS: Final = ".storageclass.storage.k8s.io/"
+"""The text between a StorageClass and a resource, in a quota that applies only to that class."""
 
 
 class PodDisruptionBudgetSpec(Struct, frozen=True):

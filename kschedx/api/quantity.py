@@ -11,7 +11,7 @@ from typing import Annotated, Final
 
 import msgspec
 
-from kschedx.api.numbers import MAX_INT64
+from kschedx.api.numbers import MAX_INT64, MIN_INT64
 
 _SYNTAX: Final = (
     r"^\s*[+-]?(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)"
@@ -25,6 +25,8 @@ MEMORY: Final = "memory"
 EPHEMERAL_STORAGE: Final = "ephemeral-storage"
 STORAGE: Final = "storage"
 PODS: Final = "pods"
+HUGEPAGES: Final = "hugepages-"
+"""The start of the resource name for each size of huge pages."""
 
 _BINARY: Final = {"Ki": 10, "Mi": 20, "Gi": 30, "Ti": 40, "Pi": 50, "Ei": 60}
 _DECIMAL: Final = {"n": -9, "u": -6, "m": -3, "k": 3, "M": 6, "G": 9, "T": 12, "P": 15, "E": 18}
@@ -36,7 +38,6 @@ _MAX_DIGITS: Final = 100
 The API server accepts more digits, but they make no difference once the value is rounded and cut to
 64 bits.
 """
-_MIN_INT64: Final = -(2**63)
 _SMALL_DIGITS: Final = 18
 """Number of decimal digits that always fit into 64 bits."""
 _BINARY_DIGITS: Final = 14
@@ -177,7 +178,7 @@ def amount(resource: str, quantity: Quantity) -> int:
     the low 64 bits.
     """
     value = milli(quantity) if resource == CPU else whole(quantity)
-    if _MIN_INT64 <= value <= MAX_INT64:
+    if MIN_INT64 <= value <= MAX_INT64:
         return value
     return 0 if _stored_as_int64(quantity) else wrap_int64(value)
 
@@ -194,11 +195,11 @@ def _stored_as_int64(quantity: Quantity) -> bool:
 
 def wrap_int64(value: int) -> int:
     """Wrap a number around to a signed 64-bit integer, as an overflow in Go does."""
-    return (value - _MIN_INT64) % 2**64 + _MIN_INT64
+    return (value - MIN_INT64) % 2**64 + MIN_INT64
 
 
 def _in_bytes(resource: str) -> bool:
-    return resource in (MEMORY, EPHEMERAL_STORAGE, STORAGE) or resource.startswith("hugepages-")
+    return resource in (MEMORY, EPHEMERAL_STORAGE, STORAGE) or resource.startswith(HUGEPAGES)
 
 
 def unit(resource: str) -> str:
@@ -232,7 +233,7 @@ def round_down(resource: str, value: int) -> int:
     0 is returned unchanged.
     """
     unit = 1 << 20 if _in_bytes(resource) else 1
-    page = resource.removeprefix("hugepages-")
+    page = resource.removeprefix(HUGEPAGES)
     if page != resource and is_quantity(page):
         unit = max(1, whole(page))
     return value - value % unit if value >= unit else value

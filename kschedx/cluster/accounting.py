@@ -12,10 +12,12 @@ from typing import Final, Self
 
 from kschedx.api.feature_gates import RESIZE_PREEMPTION
 from kschedx.api.label_syntax import label_key_error
+from kschedx.api.numbers import MAX_INT64, MIN_INT64
 from kschedx.api.pod import Container, ContainerStatus, Pod, PodSpec, ResourceList
 from kschedx.api.quantity import (
     CPU,
     EPHEMERAL_STORAGE,
+    HUGEPAGES,
     MEMORY,
     Quantity,
     amount,
@@ -31,7 +33,6 @@ Amounts = Mapping[str, int]
 
 DEFAULT_MILLI_CPU: Final = 100
 DEFAULT_MEMORY: Final = 200 * 1024 * 1024
-_HUGEPAGES: Final = "hugepages-"
 _NATIVE: Final = "kubernetes.io/"
 _QUOTA: Final = "requests."
 
@@ -115,7 +116,7 @@ def is_scalar(resource: str) -> bool:
     Upstream: pkg/scheduler/util IsScalarResourceName.
     """
     return (
-        resource.startswith((_HUGEPAGES, "attachable-volumes-"))
+        resource.startswith((HUGEPAGES, "attachable-volumes-"))
         or _NATIVE in resource
         or is_extended(resource)
     )
@@ -129,11 +130,7 @@ def is_tracked(resource: str) -> bool:
 
 def supported_at_pod_level(resource: str) -> bool:
     """Return whether spec.resources may set this. Upstream: IsSupportedPodLevelResource."""
-    return resource in (CPU, MEMORY) or resource.startswith(_HUGEPAGES)
-
-
-_INT64_OVERFLOW: Final = 2**63
-"""Smallest positive number that overflows a signed 64-bit integer."""
+    return resource in (CPU, MEMORY) or resource.startswith(HUGEPAGES)
 
 
 def thousandths(amounts: ResourceList) -> dict[str, int]:
@@ -170,7 +167,7 @@ def in_units(
         if is_tracked(name)
     }
     for name, value in units.items():
-        if not -_INT64_OVERFLOW <= value < _INT64_OVERFLOW:
+        if not MIN_INT64 <= value <= MAX_INT64:
             parts = list(written(name))
             alone = len(parts) == 1
             units[name] = amount(name, parts[0]) if alone else wrap_int64(value)

@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
-from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node
+from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node
 from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, Toleration
 from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
@@ -23,7 +23,6 @@ from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.views import ClusterView
 
-_PREFIX: Final = "node.kubernetes.io/"
 _EXECUTE: Final = ("not-ready", "unreachable")
 _SCHEDULE: Final = ("disk-pressure", "memory-pressure", "pid-pressure", "unschedulable")
 
@@ -33,10 +32,10 @@ def added_tolerations(*, host_network: bool) -> tuple[Toleration, ...]:
 
     Upstream: AddOrUpdateDaemonPodTolerations.
     """
-    added = [Toleration(_PREFIX + name, "Exists", "", NO_EXECUTE) for name in _EXECUTE]
-    added += [Toleration(_PREFIX + name, "Exists", "", NO_SCHEDULE) for name in _SCHEDULE]
+    added = [Toleration(TAINT_PREFIX + name, "Exists", "", NO_EXECUTE) for name in _EXECUTE]
+    added += [Toleration(TAINT_PREFIX + name, "Exists", "", NO_SCHEDULE) for name in _SCHEDULE]
     if host_network:
-        added.append(Toleration(_PREFIX + "network-unavailable", "Exists", "", NO_SCHEDULE))
+        added.append(Toleration(TAINT_PREFIX + "network-unavailable", "Exists", "", NO_SCHEDULE))
     return tuple(added)
 
 

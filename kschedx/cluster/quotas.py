@@ -10,6 +10,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod, PodAffinityTerm
 from kschedx.api.policy import (
+    OF_STORAGE_CLASS,
     ResourceQuota,
     ScopedResourceSelectorRequirement,
 )
@@ -40,7 +41,6 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
-_OF_CLASS: Final = ".storageclass.storage.k8s.io/"
 REPLICA_SETS: Final = "count/replicasets.apps"
 """Name of the quota resource that limits the number of ReplicaSets."""
 
@@ -177,7 +177,7 @@ def claim_refusals(item: Workload, pod_name: str, snapshot: Snapshot) -> Iterato
 
 def claim_use(claim: PersistentVolumeClaim, resource: str) -> int:
     """Return how much of a quota's resource the claim uses."""
-    name = resource.removeprefix(f"{class_of(claim)}{_OF_CLASS}")
+    name = resource.removeprefix(f"{class_of(claim)}{OF_STORAGE_CLASS}")
     if name == "requests.storage":
         return storage_bytes(claim.spec.resources.requests)
     return int(name.removeprefix("count/") == "persistentvolumeclaims")
@@ -203,7 +203,9 @@ def replica_set_refusal(
 
 
 def _strip_quota_prefix(resource: str) -> str:
-    return resource.rpartition(_OF_CLASS)[2].removeprefix("requests.").removeprefix("limits.")
+    return (
+        resource.rpartition(OF_STORAGE_CLASS)[2].removeprefix("requests.").removeprefix("limits.")
+    )
 
 
 def quota_use(pod: PodView, resource: str) -> int:

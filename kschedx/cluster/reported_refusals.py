@@ -17,13 +17,13 @@ from kschedx.cluster.events import Reported
 from kschedx.cluster.named_objects import NAMED, exists
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.ecosystem.event_phrases import Meaning
+from kschedx.ecosystem.node_selectors import OPENSHIFT_NODE_LABEL
 from kschedx.snapshot.admission.pod_security import ENFORCE
 from kschedx.snapshot.snapshot import Snapshot
 
 RECORDED: Final = "creation-refused"
 """The code for pods whose creation failed, as a condition or event reports."""
 WEBHOOK_FAILS: Final = "webhook-fails"
-_OPENSHIFT: Final = "node.openshift.io/os_id"
 _LEVELS: Final = ("privileged", "baseline", "restricted")
 
 
@@ -155,7 +155,9 @@ def _quota_lasts(report: Reported, namespace: str, snapshot: Snapshot) -> bool |
     name = refusal_in(report).name
     quota = snapshot.get(ResourceQuota, f"{namespace}/{name}")
     if quota is None:  # OpenShift's ClusterResourceQuota refuses with the same words
-        has_others = any(_OPENSHIFT in node.labels for node in snapshot.all(Node).values())
+        has_others = any(
+            OPENSHIFT_NODE_LABEL in node.labels for node in snapshot.all(Node).values()
+        )
         return (
             False
             if name and _is_listed(ResourceQuota, namespace, snapshot) and not has_others

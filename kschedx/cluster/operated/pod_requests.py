@@ -10,7 +10,7 @@ from math import prod
 from typing import Any, Final
 
 from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.quantity import CPU, MEMORY, amount, is_quantity, nano
+from kschedx.api.quantity import CPU, HUGEPAGES, MEMORY, amount, is_quantity, nano
 from kschedx.api.validation import InvalidField
 from kschedx.cluster.operated.places import Place, ResourceField
 from kschedx.ecosystem.operators import (
@@ -26,7 +26,6 @@ Resources = dict[str, Any]
 
 _SIDES: Final = ("requests", "limits")
 _JVM_SIZE: Final = lazy_compile(r"(\d{1,9})([kmgtp]?)b?")
-_HUGE_PAGES: Final = "hugepages-"
 _POSTGRES_SIZE: Final = lazy_compile(r"(\d{1,12})(?: *([kMGT]?)B)?")
 _MILLI_PER_VIRTUAL_CPU: Final = 100
 """The request for each CPU of a machine with KubeVirt's default cpuAllocationRatio of 10."""
@@ -105,10 +104,10 @@ def memory_refusal(place: Place, cuts: Mapping[str, int] | None = None) -> str:
         size[2] if size[2] is not None else "M"
     )
     requests = stated.get("requests", {})
-    pages = {k: v for k, v in stated.get("limits", {}).items() if k.startswith(_HUGE_PAGES)}
+    pages = {k: v for k, v in stated.get("limits", {}).items() if k.startswith(HUGEPAGES)}
     sizes = {k: amount(MEMORY, v) for k, v in (requests | pages).items()} | dict(cuts or {})
     usable = (
-        byte_count for name, byte_count in sizes.items() if name.startswith((MEMORY, _HUGE_PAGES))
+        byte_count for name, byte_count in sizes.items() if name.startswith((MEMORY, HUGEPAGES))
     )
     refuses = sizes.get(MEMORY) and max(usable) < floor
     return f"its operator refuses a memory request below spec.{path}, {size[0]}" if refuses else ""

@@ -9,12 +9,20 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Final
 
-from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, Quantity, milli, whole
+from kschedx.api.quantity import (
+    CPU,
+    EPHEMERAL_STORAGE,
+    HUGEPAGES,
+    MEMORY,
+    PODS,
+    Quantity,
+    milli,
+    whole,
+)
 from kschedx.cluster.accounting import Amounts
 
 TOLERANCE: Final = 0.1
 """The difference below which two amounts count as equal. Upstream: minResource."""
-_HUGEPAGES: Final = "hugepages-"
 
 
 def is_tracked(resource: str) -> bool:
@@ -24,7 +32,7 @@ def is_tracked(resource: str) -> bool:
     """
     return (
         resource == EPHEMERAL_STORAGE
-        or resource.startswith(_HUGEPAGES)
+        or resource.startswith(HUGEPAGES)
         or ("/" in resource and not resource.startswith("count/"))
     )
 

@@ -15,7 +15,7 @@ from functools import partial
 from typing import Any, Final
 
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement, Object, StringMap
-from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, UNSCHEDULABLE, Node, Taint
+from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, UNSCHEDULABLE, Node, Taint
 from kschedx.api.pod import Container, Pod, PodAffinity, PodAffinityTerm, Toleration
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import Quantity, nano
@@ -27,7 +27,6 @@ from kschedx.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.snapshot.admission.defaults import pod_defaults, with_pod_level_requests
 from kschedx.snapshot.snapshot import Snapshot
 
-_TAINT_PREFIX: Final = "node.kubernetes.io/"
 _CONDITION_TAINTS: Final[Mapping[tuple[str, str], tuple[str, tuple[str, ...]]]] = {
     ("Ready", "False"): ("not-ready", (NO_SCHEDULE, NO_EXECUTE)),
     ("Ready", "Unknown"): ("unreachable", (NO_SCHEDULE, NO_EXECUTE)),
@@ -219,7 +218,7 @@ def _default_tolerations(stated: Sequence[Toleration]) -> Iterator[Toleration]:
     They tolerate the `not-ready` and `unreachable` taints for five minutes.
     Upstream: defaulttolerationseconds.
     """
-    for key in (f"{_TAINT_PREFIX}not-ready", f"{_TAINT_PREFIX}unreachable"):
+    for key in (f"{TAINT_PREFIX}not-ready", f"{TAINT_PREFIX}unreachable"):
         if not any(t.key in (key, "") and t.effect in (NO_EXECUTE, "") for t in stated):
             yield Toleration(
                 key=key,
@@ -333,7 +332,7 @@ def with_condition_taints(node: Node) -> Node:
     Upstream: the node lifecycle controller. A node without conditions counts as ready.
     """
     implied = [
-        Taint(key=_TAINT_PREFIX + name, effect=effect)
+        Taint(key=TAINT_PREFIX + name, effect=effect)
         for condition in node.status.conditions
         for name, effects in (_CONDITION_TAINTS.get((condition.type, condition.status), ("", ())),)
         for effect in effects

@@ -29,7 +29,7 @@ from kschedx.api.pod import (
     Volume,
 )
 from kschedx.api.policy import LimitRange, LimitRangeItem
-from kschedx.api.quantity import CPU, MEMORY, Quantity, nano
+from kschedx.api.quantity import CPU, HUGEPAGES, MEMORY, Quantity, nano
 from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PriorityClass
@@ -56,7 +56,6 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _NAMESPACE_LABEL: Final = "kubernetes.io/metadata.name"
 _REVISION_HISTORY: Final = 10
-_HUGEPAGES: Final = "hugepages-"
 _UNITS: Final = ((10**9, ""), (10**6, "m"), (1, "n"))
 
 T = TypeVar("T", bound=Struct)
@@ -168,7 +167,7 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
         return pod
     limits = dict(stated.limits)
     for name, total in _aggregate(pod, "limits").items():
-        if name.startswith(_HUGEPAGES) and name not in stated.requests:
+        if name.startswith(HUGEPAGES) and name not in stated.requests:
             limits.setdefault(name, total)
     if not limits and not without_limits:
         return pod
@@ -177,7 +176,7 @@ def with_pod_level_requests(pod: Pod, *, without_limits: bool = False) -> Pod:
         if name in (CPU, MEMORY):
             requests.setdefault(name, total)
     for name, limit in limits.items():
-        if name in (CPU, MEMORY) or name.startswith(_HUGEPAGES):
+        if name in (CPU, MEMORY) or name.startswith(HUGEPAGES):
             requests.setdefault(name, limit)
     return pod.with_spec(resources=replace(stated, requests=requests, limits=limits))
 

@@ -14,6 +14,7 @@ import sys
 import tempfile
 from collections.abc import Collection, Generator, Iterable, Iterator, Mapping
 from functools import partial
+from http import HTTPStatus
 from importlib.util import find_spec, module_from_spec
 from itertools import islice
 from pathlib import Path
@@ -46,8 +47,6 @@ _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 60.0
 _MAX_REDIRECTS: Final = 10
 _CERTIFICATE_PROBLEM: Final = lazy_compile(r"certificate verify failed: ([^(]*)")
-_OK: Final = 200
-_UNAUTHORIZED: Final = 401
 
 
 class HttpResponse(Record):
@@ -120,11 +119,11 @@ class Cluster:
         response = self._response(self._target.server.url + path, headers, seconds)
         more = self._blocks(response)
         body = next(more, b"")
-        if response.status != _OK:  # some proxies repeat the request in their error page
+        if response.status != HTTPStatus.OK:  # some proxies repeat the request in their error page
             more.close()
             for secret in headers.getlist("Authorization"):
                 body = body.replace(secret.partition(" ")[2].encode(), b"...")
-        if response.status == _UNAUTHORIZED:
+        if response.status == HTTPStatus.UNAUTHORIZED:
             self._login.invalidate()
             raise KschedxError(
                 "not-authenticated",

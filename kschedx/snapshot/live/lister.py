@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from email.utils import parsedate_to_datetime
 from functools import cache, partial
+from http import HTTPStatus
 from itertools import chain
 from typing import Any, Final, Generic, Protocol, TypeVar, cast
 from urllib.parse import urlencode
@@ -71,12 +72,6 @@ _MIN_CONNECTIONS: Final = 3
 _SHORT_BYTES: Final = 1024
 _MAX_STATUS_LENGTH: Final = 304
 """Maximum length of a quoted HTTP status with the server's message."""
-_OK: Final = 200
-_FORBIDDEN: Final = 403
-_NOT_FOUND: Final = 404
-_GONE: Final = 410
-_TOO_MANY_REQUESTS: Final = 429
-_SERVER_ERROR: Final = 500
 
 _VERSIONS: Final[Mapping[str, tuple[str, ...]]] = {
     "kafka.strimzi.io": ("v1", "v1beta2"),
@@ -180,7 +175,7 @@ def read_names(
     while True:
         path = f"{kind.path(namespace=namespace)}?{urlencode(query)}"
         answer = cluster.get(path, accept=_METADATA_ONLY, seconds=seconds)
-        if answer.status != _OK:
+        if answer.status != HTTPStatus.OK:
             return names
         page = _decoder(Object)(_in_one_piece(answer, cluster.shown))
         names += [(item.namespace, item.name) for item in page.items]
@@ -436,7 +431,7 @@ class Lister:
                 sent = time.monotonic()
                 answer = self._transport.get(path, **({"accept": accept} if accept else {}))
                 self._round_trip = min(self._round_trip, time.monotonic() - sent)
-                if answer.status == _OK:
+                if answer.status == HTTPStatus.OK:
                     return decode(answer)
             except NoAnswerError as error:
                 timeouts += error.timed_out
@@ -452,13 +447,13 @@ class Lister:
                     ) from error
                 self._sleep(_delay(answer.headers, attempt))
                 continue
-            if answer.status in (_FORBIDDEN, _NOT_FOUND):
-                raise _UnreadableError(FORBIDDEN if answer.status == _FORBIDDEN else _NOT_SERVED)
-            if answer.status == _GONE:
+            if answer.status in (HTTPStatus.FORBIDDEN, HTTPStatus.NOT_FOUND):
+                raise _UnreadableError(
+                    FORBIDDEN if answer.status == HTTPStatus.FORBIDDEN else _NOT_SERVED
+                )
+            if answer.status == HTTPStatus.GONE:
                 raise _ExpiredError
-            if attempt == tries or not (
-                answer.status == _TOO_MANY_REQUESTS or answer.status >= _SERVER_ERROR
-            ):
+            if attempt == tries or not _is_temporary(answer.status):
                 raise _status_error(shown, path, answer)
             self._sleep(_delay(answer.headers, attempt))
         raise AssertionError("the last try returns or raises")
@@ -483,17 +478,21 @@ def _decoder(kind: Any) -> Callable[[bytes], _Page[Object]]:
 _raw_page: Final = msgspec.json.Decoder(_Page[msgspec.Raw]).decode
 
 
+def _is_temporary(status: int) -> bool:
+    return status == HTTPStatus.TOO_MANY_REQUESTS or status >= HTTPStatus.INTERNAL_SERVER_ERROR
+
+
 def _status_error(shown: str, path: str, answer: HttpResponse) -> KschedxError:
     try:
         message = msgspec.json.decode(answer.body, type=_Status).message
     except (msgspec.DecodeError, RecursionError):
         message = ""
     text = " ".join([str(answer.status), *str(message or "").split()])[:_MAX_STATUS_LENGTH].rstrip()
-    busy = answer.status == _TOO_MANY_REQUESTS
+    busy = answer.status == HTTPStatus.TOO_MANY_REQUESTS
     return KschedxError(
         "api-busy" if busy else "api-failed",
         f"{shown}: {path.partition('?')[0]} returned {text}",
-        hint="try again later" if busy or answer.status >= _SERVER_ERROR else None,
+        hint="try again later" if _is_temporary(answer.status) else None,
     )
 
 

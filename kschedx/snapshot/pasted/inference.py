@@ -7,6 +7,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.meta import Object
+from kschedx.api.node import TAINT_PREFIX
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
@@ -40,7 +41,6 @@ _WRITTEN: Final = {
 }
 """The fields that a pod takes from a manifest, with the names of their attributes."""
 _ABOVE: Final = {"ReplicaSet": "Deployment", "Job": "CronJob"}
-_BUILT_IN: Final = "node.kubernetes.io/"
 _REQUIRED_NODES: Final = (
     "nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms"
 )
@@ -209,7 +209,7 @@ def _complete_templates(pods: Iterable[Draft], drafts: Drafts) -> None:
         written = [
             toleration
             for toleration in listed
-            if not toleration.get("key", "").startswith(_BUILT_IN)
+            if not toleration.get("key", "").startswith(TAINT_PREFIX)
         ]
         for owner in pod.owners:
             above = Key(_ABOVE.get(owner.kind, ""), owner.namespace, owner.name.rpartition("-")[0])

@@ -11,6 +11,7 @@ from typing import Any, Final
 import msgspec
 
 from kschedx.api.core import ConfigMap, ServiceAccount
+from kschedx.api.devices import IMPLICIT_PREFIX
 from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.label_syntax import label_key_error
 from kschedx.api.lazy_regex import lazy_compile
@@ -19,7 +20,8 @@ from kschedx.api.meta import Object, StringMap
 from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
-from kschedx.api.quantity import is_quantity
+from kschedx.api.policy import OF_STORAGE_CLASS
+from kschedx.api.quantity import HUGEPAGES, is_quantity
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.volcano import TASK_ANNOTATION
@@ -51,16 +53,13 @@ from kschedx.snapshot.snapshot import (
 )
 
 _STRING: Final = lazy_compile(rb'"([^"\\]*(?:\\.[^"\\]*)*)"')
-_STORAGE_QUOTA: Final = ".storageclass.storage.k8s.io/"
-_DEVICE_CLASS: Final = "deviceclass.resource.kubernetes.io/"
 _NATIVE: Final = "kubernetes.io/"
-_HUGEPAGES: Final = "hugepages-"
-_PREFIXES: Final = ("requests.", "limits.", "count/", _HUGEPAGES, "attachable-volumes-")
+_PREFIXES: Final = ("requests.", "limits.", "count/", HUGEPAGES, "attachable-volumes-")
 _INVALID: Final = "!/"
 """Marker that makes the pseudonym of an invalid resource name invalid too."""
 _KUBERNETES: Final = ".k8s.io"
 _OTHER_DOMAIN: Final = ".example"
-_JOINTS: Final = (_STORAGE_QUOTA, _DEVICE_CLASS, *_PREFIXES, _INVALID, "__", "/", ",")
+_JOINTS: Final = (OF_STORAGE_CLASS, IMPLICIT_PREFIX, *_PREFIXES, _INVALID, "__", "/", ",")
 _BETWEEN: Final = lazy_compile("|".join(map(re.escape, _JOINTS)) + "|-$")
 """Pattern that splits a redacted string into its pseudonyms, for example at "/" or ","."""
 
@@ -72,15 +71,15 @@ def _resource(names: Names, text: str) -> str:
     """
     if text in public_words.RESOURCES or names.keeps(text):
         return text
-    before, storage, after = text.partition(_STORAGE_QUOTA)
+    before, storage, after = text.partition(OF_STORAGE_CLASS)
     if storage:
         return names.text(before, "storageclass") + storage + _resource(names, after)
-    if text.startswith(_DEVICE_CLASS):
-        return _DEVICE_CLASS + names.text(text.removeprefix(_DEVICE_CLASS), "deviceclass")
+    if text.startswith(IMPLICIT_PREFIX):
+        return IMPLICIT_PREFIX + names.text(text.removeprefix(IMPLICIT_PREFIX), "deviceclass")
     for prefix in _PREFIXES:
         if text.startswith(prefix):
             rest = text.removeprefix(prefix)
-            size = prefix == _HUGEPAGES and is_quantity(rest)
+            size = prefix == HUGEPAGES and is_quantity(rest)
             return prefix + (rest if size else _resource(names, rest))
     domain, slash, _ = text.rpartition("/")
     start = _NATIVE if _NATIVE in text else names.text(domain, "domain") + slash

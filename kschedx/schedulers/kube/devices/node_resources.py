@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.api.devices import Device, DeviceRequestAllocationResult, ResourceClaim
 from kschedx.api.pod import Container, Pod, ResourceList, ResourceRequirements
-from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, nano
+from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, HUGEPAGES, MEMORY, nano
 from kschedx.api.record import replace
 from kschedx.cluster.accounting import (
     Accounting,
@@ -30,7 +30,6 @@ from kschedx.schedulers.kube.devices.capacity import NANO
 from kschedx.schedulers.kube.devices.pod_claims import claim_name
 from kschedx.schedulers.kube.devices.pod_devices import PodDevices
 
-_HUGEPAGES: Final = "hugepages-"
 _MICRO: Final = NANO // 1000
 Amounts = Counter[str]
 """Amounts by resource name, in thousandths of a unit."""
@@ -64,7 +63,7 @@ def check_node_resources(
         requests |= {name: level[name] for name in level if supported_at_pod_level(name)}
     requests.update(thousandths(pod.spec.overhead))
     for name, amount in in_units(requests).items():
-        if name in (CPU, MEMORY, EPHEMERAL_STORAGE) or name.startswith(_HUGEPAGES):
+        if name in (CPU, MEMORY, EPHEMERAL_STORAGE) or name.startswith(HUGEPAGES):
             total, used = node.allocatable.get(name, 0), node.requested.get(name, 0)
             if amount > 0 and total - used < amount:
                 yield InsufficientResource(name, amount, used, total, amount <= total)
@@ -164,14 +163,10 @@ def _too_small(
             yield PodLevelTooSmall(name, "request")
     pod_limits = thousandths(whole_pod.limits)
     for name, amount in pod_limits.items():
-        if name.startswith(_HUGEPAGES) and limits[name] > amount:
+        if name.startswith(HUGEPAGES) and limits[name] > amount:
             yield PodLevelTooSmall(name, "limit")
     for container in taken.containers.spec.containers:
         for name, amount in thousandths(container.resources.limits).items():
             charged = amount + taken.once[name]
-            if (
-                name in pod_limits
-                and charged > pod_limits[name]
-                and not name.startswith(_HUGEPAGES)
-            ):
+            if name in pod_limits and charged > pod_limits[name] and not name.startswith(HUGEPAGES):
                 yield PodLevelTooSmall(name, "limit", container.name)
