@@ -17,7 +17,7 @@ def fingerprint(item: Struct) -> str:
 
 
 def carry_over(before: T, after: T, current: T) -> T:
-    """Return `own` with the changes that lead from `before` to `after`, and its other differences.
+    """Return `current` with the changes that lead from `before` to `after`.
 
     Maps are compared by key, and lists by the names of their items or else as sets.
     """

@@ -251,7 +251,7 @@ def latest_event(snapshot: Snapshot, item: Object, *reasons: str) -> Reported | 
 def _by_object(events: Mapping[str, Event]) -> dict[tuple[str, str, str], list[Event]]:
     found: dict[tuple[str, str, str], list[Event]] = {}
     for event in sorted(
-        events.values(), key=lambda reported: (reported.seen_at, reported.name), reverse=True
+        events.values(), key=lambda event: (event.seen_at, event.name), reverse=True
     ):
         about = event.involved_object
         found.setdefault((about.kind, about.namespace, about.name), []).append(event)

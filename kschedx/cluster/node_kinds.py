@@ -48,8 +48,8 @@ def closed_control_plane(pod: Pod, cluster: ClusterView) -> set[str]:
     its role, or by a label that only these nodes have. A zone or a platform does not count.
     """
     closed = {name for name in cluster.cordoned if is_dedicated_control_plane(name, cluster)}
-    affinity = pod.spec.node_affinity
-    terms = affinity.required.node_selector_terms if affinity and affinity.required else ()
+    required = pod.spec.required_nodes
+    terms = required.node_selector_terms if required else ()
     rules = (r for term in terms for r in term.match_expressions if r.operator in (IN, EXISTS))
     wanted = {k: (v,) for k, v in pod.spec.node_selector.items()} | {r.key: r.values for r in rules}
     for key, values in wanted.items() if closed else ():

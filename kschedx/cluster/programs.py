@@ -175,12 +175,8 @@ def word_scores(name: str, programs: Sequence[Program], asker: Pod) -> dict[int,
 
 def neighbours_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[Program, bool]]:
     """Yield the other programs of a pod's namespace, and whether each is of the same release."""
-    programs = [
-        candidate for candidate in programs_of(snapshot) if candidate.namespace == pod.namespace
-    ]
-    ours = [
-        candidate for candidate in programs if any(each.key == pod.key for each in candidate.pods)
-    ]
+    programs = [program for program in programs_of(snapshot) if program.namespace == pod.namespace]
+    ours = [program for program in programs if any(each.key == pod.key for each in program.pods)]
     releases = {release for member in ours for release in member.releases}
     for program in programs:
         if not any(program is member for member in ours):
@@ -208,9 +204,7 @@ def programs_of(snapshot: Snapshot) -> list[Program]:
             top = top_controller_of(pods[0], snapshot) if is_revision else None
             if top is None or top.kind == owner.kind:
                 found[owner] = Program(*owner, None, pods)
-    found |= {
-        absent_owner: Program(*absent_owner, None, pods) for absent_owner, pods in alone.items()
-    }
+    found |= {owner: Program(*owner, None, pods) for owner, pods in alone.items()}
     return sorted(
         found.values(), key=lambda program: (program.namespace, program.name, program.kind)
     )

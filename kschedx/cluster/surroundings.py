@@ -31,7 +31,7 @@ from kschedx.cluster.names import object_name
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import is_one_per_node, replica_sets_of, top_controller_of
 from kschedx.cluster.programs import COMMON_WORDS, has_word, words_in
-from kschedx.cluster.reported_refusals import RECORDED, refusal_in
+from kschedx.cluster.reported_refusals import refusal_in
 from kschedx.cluster.statements import Origin, Statement
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.conditions import BAD_IF_TRUE, GOOD_IF_TRUE
@@ -234,8 +234,7 @@ class Surroundings(Record):
     def _repeats(self, event: Reported) -> bool:
         """Return whether a Warning says what the diagnosis says."""
         if event.reason == FAILED_CREATE:
-            code = refusal_in(event).code
-            return ("creation-refused" if code == RECORDED else code) in self.codes
+            return refusal_in(event).code in self.codes
         return event.meaning is not None and event.meaning in map(_REPEATED_BY.get, self.codes)
 
     def _of_nodes(self) -> Iterator[_Ranked]:

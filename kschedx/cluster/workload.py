@@ -134,7 +134,7 @@ def _current(
     A report whose cause is gone only says so, if nothing else refuses.
     """
     found, ended = [], []
-    for cause in {refused.message: refused for refused in causes}.values():
+    for cause in {cause.message: cause for cause in causes}.values():
         if cause.report is None or lasts(cause.report, item.namespace, snapshot) is not False:
             found.append(cause)
         else:
@@ -142,7 +142,7 @@ def _current(
             ended.append(
                 NotCreated(ENDED, f"its controller reported that {was}, which is no longer so")
             )
-    is_refused = any(refused.report or isinstance(refused, CreationRefusal) for refused in found)
+    is_refused = any(cause.report or isinstance(cause, CreationRefusal) for cause in found)
     return (*found, *ended[: not is_refused])
 
 
@@ -221,7 +221,7 @@ def refused_workloads(snapshot: Snapshot, namespace: str | None) -> list[Workloa
     for cron in snapshot.all(CronJob).values():
         if latest_event(snapshot, cron, FAILED_CREATE):
             found.setdefault(Owner.of(cron), cron)
-    return [owner for _, owner in sorted(found.items()) if namespace in (None, owner.namespace)]
+    return [top for _, top in sorted(found.items()) if namespace in (None, top.namespace)]
 
 
 def _may_be_stuck(item: Workload, pods: Sequence[Pod], snapshot: Snapshot) -> bool:
@@ -336,7 +336,7 @@ def state_of_pods(
 ) -> WorkloadState:
     """Count the pods of an object that has no template. `parts` are the workloads that it owns."""
     own_pods, missing = living(pods), max(lacking, sum(part.missing for part in parts))
-    causes = {refused.message: refused for part in parts for refused in part.not_created}
+    causes = {cause.message: cause for part in parts for cause in part.not_created}
     pending = sum(pod.pending for pod in own_pods)
     return WorkloadState(
         *item, len(own_pods) + missing, len(own_pods), pending, tuple(causes.values())
@@ -389,8 +389,8 @@ def _recorded_failures(
         for condition in holder.conditions
         if condition.type == "ReplicaFailure" and condition.status == "True"
     ]
-    if not any(event.text for event in reports):  # a saved condition may have no message
+    if not any(report.text for report in reports):  # a saved condition may have no message
         events = (latest_event(snapshot, holder, FAILED_CREATE) for holder in holders)
         newest = max((pod.metadata.creation_timestamp or "" for pod in pods), default="")
         reports = [e for e in events if e and (e.seen_at or newest) >= newest] or reports
-    return (NotCreated.reported(RECORDED, event) for event in reports)
+    return (NotCreated.reported(RECORDED, report) for report in reports)

@@ -157,9 +157,7 @@ def shape_of(group: str, kind: str) -> Shape:
                 for setting, p in known.other_paths[part].items()
             }
         else:
-            paths |= {
-                path.replace(known.placeholder, start): scalar for path, scalar in leaves.items()
-            }
+            paths |= {path.replace(known.placeholder, start): leaf for path, leaf in leaves.items()}
     shape: Shape = {}
     for path, leaf in paths.items():
         *steps, last = steps_of(path)

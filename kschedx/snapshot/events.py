@@ -131,8 +131,7 @@ def _subject_of(event: Event, snapshot: Snapshot, others: Mapping[Any, Object]) 
     kind, namespace = about.kind or Pod.__name__, about.namespace or event.namespace
     # An event may name no group, and a saved one has the kind's full name.
     found = [
-        snapshot.get(candidate.type, candidate.key(about.name, namespace))
-        for candidate in _kinds_named(kind)
+        snapshot.get(known.type, known.key(about.name, namespace)) for known in _kinds_named(kind)
     ]
     found.append(others.get((namespace, kind, about.name)))
     return next((item for item in found if item and _is_same_object(about, item)), None)
@@ -173,9 +172,9 @@ def _with_messages(snapshot: Snapshot, events: Iterable[Event]) -> Iterable[Pod]
     """
     found: dict[str, Pod] = {}
     failed = [
-        failure
-        for failure in events
-        if failure.reason == _FAILED and failure.component not in KARPENTER_COMPONENTS
+        event
+        for event in events
+        if event.reason == _FAILED and event.component not in KARPENTER_COMPONENTS
     ]
     for event in sorted(failed, key=lambda event: (event.seen_at, event.name)):
         key = f"{event.involved_object.namespace}/{event.involved_object.name}"

@@ -6,6 +6,7 @@ Differences: disks are 20 GiB; maxPods and reserves set in the EC2NodeClass do n
 """
 
 import gzip
+import re
 from collections.abc import Iterator, Mapping
 from functools import cache
 from pathlib import Path
@@ -130,9 +131,7 @@ def _instance_type(size: _Ec2Spec) -> InstanceType:
 
 def _labels(size: _Ec2Spec) -> Iterator[NodeSelectorRequirement]:
     family, _, step = size.name.partition(".")
-    letters = family[: next((i for i, c in enumerate(family) if c.isdigit()), len(family))]
-    digits = family[len(letters) :]
-    generation = digits[: next((i for i, c in enumerate(digits) if not c.isdigit()), len(digits))]
+    letters, generation = re.findall(r"(\D*)(\d*)", family)[0]
     labels = {
         "kubernetes.io/arch": "arm64" if size.arm else "amd64",
         "kubernetes.io/os": "linux",

@@ -29,7 +29,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record
 from kschedx.api.scheduling import KubePodGroup, KubeWorkload, PriorityClass, RuntimeClass
-from kschedx.api.similar import closest_names
+from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.storage import (
     CSIDriver,
     CSINode,
@@ -327,9 +327,7 @@ def parse_kind(word: str) -> Kind:
         raise UsageError(
             "unknown-kind",
             f"{word!r} is not a kind that affects scheduling",
-            hint=f"did you mean {similar[0]}?"
-            if similar
-            else "write the kind first, such as pod/prod/api-7",
+            hint=did_you_mean(similar) or "write the kind first, such as pod/prod/api-7",
         )
     return kind
 

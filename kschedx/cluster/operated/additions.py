@@ -79,8 +79,8 @@ def _with_helper(stated: list[Plain], helper: Helper, place: Place) -> list[Plai
     default = {key: dict(helper.requests) for key in ("requests", "limits")}
     container = {"name": helper.name, RESOURCES: place.value(helper.replaced_by, default)}
     others = [other for other in stated if other.get("name") != helper.name]
-    container = patched(container, next((main for main in stated if main not in others), {}))
-    last = next((n for n, main in enumerate(stated) if main not in others), len(others))
+    container = patched(container, next((entry for entry in stated if entry not in others), {}))
+    last = next((n for n, entry in enumerate(stated) if entry not in others), len(others))
     others.insert(0 if helper.is_first else last, container)
     return others
 

@@ -209,9 +209,7 @@ def pod_set(
     inherited = above if place.value(rules.own_template) is None else []
     if rules.shared_part and not place.value(rules.unshared_by):
         inherited = [Place(resource, rules.shared_part)]
-    defaults = [
-        inherited_place for part in rules.inherits for inherited_place in places_in(resource, part)
-    ]
+    defaults = [layer for part in rules.inherits for layer in places_in(resource, part)]
     inherited = [*inherited, *defaults, *patches]
     copied = ((name, layer.setting(name)) for layer in (*inherited, place) for name in COPIED)
     embedded = place.setting(POD_SPEC, {}) | {name: value for name, value in copied if value}

@@ -117,7 +117,7 @@ def _template_stage(
         if layer.below("affinity") is not None:
             rules.setdefault("affinity", {})
         spec |= {
-            key: path for key, path in rules.items() if layer is not caller or key != _PRIORITY
+            key: rule for key, rule in rules.items() if layer is not caller or key != _PRIORITY
         }
     pod_type = "container" if place.below("script") is None else "script"
     main = place.rules.container, replace(place, paths={RESOURCES: f"{pod_type}.resources"})

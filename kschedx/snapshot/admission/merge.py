@@ -200,8 +200,8 @@ def _parts(fields: Fields, value: Any, twin: Any = None) -> Iterator[tuple[str, 
 def remove_dropped_fields(live: Any, owned: Fields, others: Fields, new: Any) -> Any:
     """Return the stored value `live` without the fields that the manifest `new` has dropped.
 
-    A field is dropped if the last apply set it (`own`) and `new` omits it. It stays if another
-    manager also owns it (`others`). A map that `new` sets to null loses only the keys in `own`.
+    A field is dropped if the last apply set it (`owned`) and `new` omits it. It stays if another
+    manager also owns it (`others`). A map that `new` sets to null loses only the keys in `owned`.
     """
     kept = []
     for key, part, stated in _parts(owned, live, new):

@@ -72,7 +72,7 @@ class UpdateRules(Record):
 
     def with_rules(self, value: Any, path: Path = ()) -> Any:
         """Return an object without the fields, and those of its spec, that may change freely."""
-        rows = {row: states for rows in self.refused.values() for row, states in rows.items()}
+        rows = {row: actions for rows in self.refused.values() for row, actions in rows.items()}
         if not isinstance(value, dict) or ALL in rows.get(path, ()) or (*path, ANY) in rows:
             return value
         kept = {name: part for name, part in value.items() if (*path, name) in rows}
@@ -83,11 +83,7 @@ class UpdateRules(Record):
     def refused_changes(self, old: Value, new: Value) -> Iterator[FieldChange]:
         """Yield the refused changes between two objects, both in the form of `as_stored`."""
         state = next(
-            (
-                required_state
-                for required_state in self.refused
-                if required_state and is_in_state(old, required_state)
-            ),
+            (state for state in self.refused if state and is_in_state(old, state)),
             "",
         )
         rows = self.refused.get(state, {})

@@ -129,7 +129,7 @@ def _shape(item: Workload, path: tuple[str, ...]) -> dict[str, Any]:
         requests = (
             value_at(container, "resources.requests") or {} for container in spec.get(group, ())
         )
-        shape[group] = [{name: nano(request[name]) for name in request} for request in requests]
+        shape[group] = [{name: nano(amounts[name]) for name in amounts} for amounts in requests]
     return shape
 
 

@@ -8,7 +8,7 @@ from kschedx.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.release import Release
-from kschedx.api.similar import closest_names
+from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.snapshot.admission.admit import with_admission
 from kschedx.snapshot.admission.defaults import with_defaults
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
@@ -109,7 +109,7 @@ def apply_what_if(  # noqa: PLR0913 - each is an option
             raise KschedxError(
                 "no-such-object",
                 f"cannot remove {kind.kind_name} {key}: not found",
-                hint=f"did you mean {similar[0]}?" if similar else None,
+                hint=did_you_mean(similar) or None,
             )
         snapshot = snapshot.without_object(kind, key)
     return replace(

@@ -303,8 +303,10 @@ class Manifests(Record, dict=True):
         sources = {key: move_source(source) for key, source in self.written.sources.items()}
         custom = tuple(replace(item, source=move_source(item.source)) for item in self.custom)
         built_in = {k: replace(v, source=move_source(v.source)) for k, v in self.built_in.items()}
-        moved = replace(self, custom=custom, built_in=built_in, stdin_as=file, as_read=self)
-        return replace(moved, written=replace(self.written, sources=sources))
+        written = replace(self.written, sources=sources)
+        return replace(
+            self, written=written, custom=custom, built_in=built_in, stdin_as=file, as_read=self
+        )
 
     def source(self, item: Object) -> Source | None:
         """Return the file and line of an object, or None if it is not in these manifests."""
@@ -421,10 +423,13 @@ def _read(
                 more = (Unrendered(WITH_VARIABLES, source.file, source) for source in sources)
                 return replace(read, unrendered=(*unrendered, *more))
     written = builder.snapshot()
-    custom = tuple(builder.custom.values())
-    texts = {document.name: document.content for document in plain}
-    patches = tuple(builder.patches)
-    notes = tuple(note for note in written.notes if note not in written.warnings)
-    accounts = tuple(builder.accounts)
-    read = Manifests(written, custom, notes, tuple(unrendered), patches, texts=texts)
-    return replace(read, service_accounts=accounts, built_in=builder.built_in)
+    return Manifests(
+        written,
+        custom=tuple(builder.custom.values()),
+        notes=tuple(note for note in written.notes if note not in written.warnings),
+        unrendered=tuple(unrendered),
+        unread=tuple(builder.patches),
+        texts={document.name: document.content for document in plain},
+        service_accounts=tuple(builder.accounts),
+        built_in=builder.built_in,
+    )

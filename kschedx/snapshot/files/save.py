@@ -16,7 +16,6 @@ from typing import IO, Final
 import msgspec
 
 from kschedx.api.errors import KschedxError
-from kschedx.api.meta import StringMap
 from kschedx.api.node import Node, short_name
 from kschedx.api.record import replace
 from kschedx.api.storage import StorageClass
@@ -76,19 +75,18 @@ def encode_snapshot(
     snapshot: Snapshot, *, redacted: bool = False, with_tables: bool = False
 ) -> Iterator[bytes]:
     """Yield the snapshot file in chunks, one item per line. Equal snapshots give equal bytes."""
-    # One annotation is always there: it tells that the objects have only some of their fields.
-    annotations: StringMap = {UNREAD: ",".join(sorted(snapshot.unread))}
-    if snapshot.version:
-        annotations[VERSION] = snapshot.version
-    if snapshot.taken_at:
-        annotations[TAKEN_AT] = snapshot.taken_at
-    if snapshot.complete:
-        annotations[COMPLETE] = "true"
-        annotations[ASKED] = ",".join(sorted({k.name for k in kinds.ADD_ONS} - snapshot.not_asked))
-    if snapshot.lacks_warnings:
-        annotations[LACKS_WARNINGS] = "true"
-    if redacted:
-        annotations[REDACTED] = "true"
+    asked = {kind.name for kind in kinds.ADD_ONS} - snapshot.not_asked
+    stated = {
+        # This one is always there: it tells that the objects have only some of their fields.
+        UNREAD: ",".join(sorted(snapshot.unread)),
+        VERSION: snapshot.version or None,
+        TAKEN_AT: snapshot.taken_at or None,
+        COMPLETE: "true" if snapshot.complete else None,
+        ASKED: ",".join(sorted(asked)) if snapshot.complete else None,
+        LACKS_WARNINGS: "true" if snapshot.lacks_warnings else None,
+        REDACTED: "true" if redacted else None,
+    }
+    annotations = {key: value for key, value in stated.items() if value is not None}
     encode = msgspec.json.Encoder().encode
     yield b'{"apiVersion":"v1","kind":"List","metadata":{"annotations":%s},"items":[' % encode(
         annotations

@@ -261,15 +261,15 @@ def _cause(error: Exception) -> str:
     if isinstance(error, exceptions.NewConnectionError):
         reasons = (getattr(inner, "strerror", None) for inner in _chain(error))
         return next(filter(None, reasons), "no connection").lower()
-    if isinstance(error, exceptions.ConnectTimeoutError):
-        return "connection timed out"
-    if isinstance(error, exceptions.ProxyError):
-        return "the proxy refuses the connection"
-    if isinstance(error, exceptions.LocationValueError):
-        return "invalid address"
-    if isinstance(error, exceptions.HTTPError | OSError):
-        return "connection lost"
-    return f"the request failed ({type(error).__name__})"
+    causes = (
+        (exceptions.ConnectTimeoutError, "connection timed out"),
+        (exceptions.ProxyError, "the proxy refuses the connection"),
+        (exceptions.LocationValueError, "invalid address"),
+        (exceptions.HTTPError, "connection lost"),
+        (OSError, "connection lost"),
+    )
+    known = (cause for kind, cause in causes if isinstance(error, kind))
+    return next(known, f"the request failed ({type(error).__name__})")
 
 
 def _proxy(target: ResolvedContext, server: SplitResult) -> SplitResult | None:

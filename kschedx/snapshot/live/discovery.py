@@ -77,13 +77,13 @@ class Discovery(Struct, frozen=True):
         """Yield the custom kinds that kubectl knows by this word, such as "ledgers.example.com"."""
         name, _, wanted = word.lower().partition(".")
         for group in self.items:
-            own_group = group.metadata.name
-            if not is_custom(f"{own_group}/") or not is_group_meant(wanted, own_group):
+            group_name = group.metadata.name
+            if not is_custom(f"{group_name}/") or not is_group_meant(wanted, group_name):
                 continue
             found = (
                 Kind(
                     OtherObject,
-                    (own_group,),
+                    (group_name,),
                     resource.resource,
                     resource.short_names,
                     namespaced=resource.scope != "Cluster",

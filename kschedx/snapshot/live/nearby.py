@@ -167,23 +167,14 @@ def _subjects(
     if not name:
         return list(troubled)
     if kind is not None and kind.type in (Node, PersistentVolumeClaim, PodDisruptionBudget):
-        named = [
-            candidate for candidate in snapshot.all(kind.type).values() if candidate.name == name
-        ]
-        places = {candidate.namespace for candidate in named}
-        return [
-            *named,
-            *(candidate for candidate in troubled if places & {"", candidate.namespace}),
-        ]
+        named = [item for item in snapshot.all(kind.type).values() if item.name == name]
+        places = {item.namespace for item in named}
+        return [*named, *(item for item in troubled if places & {"", item.namespace})]
     found: list[Object] = []
     starts = {name[:_MAX_NAME_PREFIX]}  # the names of a workload's pods begin with its own
     is_owner = kind is None or kind.type not in _OWNED
     for each in _OWNED:
-        items = [
-            candidate
-            for candidate in snapshot.all(each).values()
-            if namespace in ("", candidate.namespace)
-        ]
+        items = [item for item in snapshot.all(each).values() if namespace in ("", item.namespace)]
         for item in items if is_owner else ():
             if any(owner.name == name for owner in item.metadata.owner_references):
                 starts.add(item.name[:_MAX_NAME_PREFIX])
@@ -342,7 +333,7 @@ def _with_owners(  # noqa: PLR0913 - what the question needs, and what it may co
         unread=snapshot.unread | unknown,
         notes=(
             *snapshot.notes,
-            *(f"{why}: {join_names(resources)}" for why, resources in notes.items()),
+            *(f"{why}: {join_names(kinds)}" for why, kinds in notes.items()),
         ),
     )
 

@@ -71,7 +71,7 @@ class Collection:
             source = Source(document.name, scrap.line)
             if scrap.form != scraps.DATA:
                 self._found.append((scrap, source))
-                for draft in (candidate for candidate in scrap.drafts if FLAT in candidate.damage):
+                for draft in (draft for draft in scrap.drafts if FLAT in draft.damage):
                     self._flat.add(source.file)
                     self._damaged[FLAT].append((f"{source}: {draft.key.kind} {draft.key.name}", []))
                 continue
@@ -97,11 +97,7 @@ class Collection:
         listed = self._builder.namespaces()
         now = self._now(joined.drafts, joined.events)
         inference.complete(joined.drafts, joined.events)
-        drafts = {
-            key: joined_draft
-            for key, joined_draft in joined.drafts.items()
-            if not joined.is_stored(key)
-        }
+        drafts = {key: draft for key, draft in joined.drafts.items() if not joined.is_stored(key)}
         for key, draft in sorted(drafts.items(), key=lambda entry: entry[0].kind == "Pod"):
             self._add(draft, joined.sources[key], now)
         self._add_node_pods(drafts, joined.sources)

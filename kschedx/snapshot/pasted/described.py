@@ -7,6 +7,7 @@ from typing import Any, Final, NamedTuple, cast
 from kschedx.api.other_object import OtherObject
 from kschedx.api.record import Record, field
 from kschedx.snapshot import unknown_fields as unknown
+from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.pasted.layouts import (
     BUDGET,
     CLAIM,
@@ -101,10 +102,7 @@ class Draft(Record):
 
     def get(self, path: str) -> Any:
         """Return a field such as "spec.nodeName"; None if it is not set."""
-        found: Any = self.value
-        for name in path.split("."):
-            found = found.get(name) if isinstance(found, dict) else None
-        return found
+        return value_at(self.value, path)
 
     def complete_with(self, other: "Draft", *, is_certain: bool) -> None:
         """Take the fields that this draft lacks. They stay unknown if `other` is only a guess."""
@@ -156,7 +154,7 @@ def read_described(lines: Sequence[str], *, hint: str, has_end: bool) -> Draft |
 def _layout(found: Sequence[Section], hint: str) -> Layout | None:
     values = {section.label: section.value for section in reversed(found)}
     layout = next(
-        (candidate for candidate in LAYOUTS if not values.keys().isdisjoint(candidate.signs)), None
+        (layout for layout in LAYOUTS if not values.keys().isdisjoint(layout.signs)), None
     )
     if values.keys() & OF_OTHER_KINDS and "Containers" not in values:
         return None
@@ -175,7 +173,7 @@ def _layout(found: Sequence[Section], hint: str) -> Layout | None:
         return POD
     elif layout is not None and not (hint and "Namespace" in values):
         return POD if "Namespace" in values else layout
-    return next((candidate for candidate in LAYOUTS if candidate.kind == hint != ""), None)
+    return next((layout for layout in LAYOUTS if layout.kind == hint != ""), None)
 
 
 def _is_flat(section: Section) -> bool:

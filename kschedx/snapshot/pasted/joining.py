@@ -64,7 +64,7 @@ class Joiner:
         """Yield names with their namespaces, the most reliable last."""
         for scrap, _ in self._found:
             named = subjects.named_in(subjects.kind_of_events(scrap.events), scrap.events)
-            names = (scrap.command.name, *(member.key.name for member in scrap.drafts))
+            names = (scrap.command.name, *(draft.key.name for draft in scrap.drafts))
             pairs = [(name, scrap.command.namespace) for name in names]
             for row in (event for event in scrap.events if event.name):
                 pairs.append(
@@ -72,7 +72,7 @@ class Joiner:
                 )
             pairs += [(named.name, named.namespace)] if named else []
             yield from (pair for pair in pairs if all(pair) and pair[0] != UNNAMED)
-        for draft in (member for scrap, _ in self._found for member in scrap.drafts):
+        for draft in (draft for scrap, _ in self._found for draft in scrap.drafts):
             keys = (*draft.owners, draft.key)
             yield from ((k.name, k.namespace) for k in keys if k.namespace and k.name != UNNAMED)
         for pod in self._builder.objects(Pod).values():
@@ -88,9 +88,9 @@ class Joiner:
 
     def _add_drafts(self) -> None:
         """Keep one draft of each object: a description before a row, and else the last one."""
-        drafts = [(member, *pair) for pair in self._found for member in pair[0].drafts]
-        flat = {source.file for member, _, source in drafts if FLAT in member.damage}
-        owners = {(key.kind, key.name) for member, _, _ in drafts for key in member.owners}
+        drafts = [(draft, *pair) for pair in self._found for draft in pair[0].drafts]
+        flat = {source.file for draft, _, source in drafts if FLAT in draft.damage}
+        owners = {(key.kind, key.name) for draft, _, _ in drafts for key in draft.owners}
         drafts.sort(
             key=lambda entry: (entry[0].key.name == UNNAMED, entry[1].form == scraps.DESCRIBED)
         )
@@ -220,7 +220,7 @@ class Joiner:
 
     def _add_subjects(self) -> None:
         """Make drafts of the objects that only events show."""
-        rows = [row for event in self.events.values() for row in event]
+        rows = [row for its_rows in self.events.values() for row in its_rows]
         deleted = {match[1] for row in rows if (match := _DELETED.match(row.message))}
         listed = {key.kind for key in self.drafts if key not in self._described}
         has_pods = self._has_objects or any(key.kind == "Pod" for key in self.drafts)

@@ -11,6 +11,7 @@ from typing import Final, NamedTuple
 
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.pasted import pods, sections
+from kschedx.snapshot.pasted.lines import indentation
 from kschedx.snapshot.pasted.sections import Raw, Row, Section, fields, flag, line, number, text
 
 CLAIM: Final = "PersistentVolumeClaim"
@@ -38,7 +39,7 @@ def _short_annotations(section: Section) -> dict[str, str]:
     """
     found, inside, before = {}, 0, section.value
     for row_text in (section.value, *section.below):
-        depth = len(row_text) - len(row_text.lstrip())
+        depth = indentation(row_text)
         if before.endswith(":") and not inside:
             inside = depth
         elif depth < inside:
