@@ -709,3 +709,17 @@ def test_invalid_hard_pod_affinity_weight_is_an_error(weight: int) -> None:
         "scheduler configuration: arguments of InterPodAffinity: "
         f"hardPodAffinityWeight: {weight} is not from 0 to 100"
     )
+
+
+def test_invalid_affinity_is_reported_in_the_words_of_each_release() -> None:
+    term = {"topologyKey": "zone", "labelSelector": {"matchLabels": {"a/b/c": "web"}}}
+    view = cluster(A)
+    waiting = view.view(
+        target({"podAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}})
+    )
+
+    (reason,) = plugin().prepare(waiting, view).rejects
+
+    assert "a valid label key must" in text_of(reason, Release(35))
+    assert "a qualified name must" in text_of(reason, Release(34))
+    assert list(reason.facts()) == ["complaint"]
