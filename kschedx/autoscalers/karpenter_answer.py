@@ -120,7 +120,9 @@ class KarpenterAnswers:
             node_pool = snapshot.all(NodePool).get(starting.labels.get(NODE_POOL, ""))
             kind = "node" if starting.node is not None else "NodeClaim"
             new = NewNode(
-                f"NodePool {starting.labels[NODE_POOL]}", starting=f"{kind} {starting.name}"
+                f"NodePool {starting.labels[NODE_POOL]}",
+                starting=f"{kind} {starting.name}",
+                source=starting.name,
             )
             failed = launch_failure(node_pool) if node_pool is not None else ""
             return replace(base, node=new, trouble=failed, retries=bool(failed))
@@ -373,6 +375,7 @@ def _new_node(node: PlannedNode, pod: Pod) -> NewNode:
         tuple(machine.name for machine in machines),
         0.0 if price == UNPRICED else price,
         tuple(sorted(other.key for other in node.pods if other.key != pod.key)),
+        source=node.template.name,
     )
 
 

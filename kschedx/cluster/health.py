@@ -25,6 +25,8 @@ _LEASE_SECONDS: Final = 60
 """A leader renews its Lease every few seconds. This leaves time for an election and clock skew."""
 _CRASH_SECONDS: Final = 600
 """A container that has run this long has recovered. The kubelet then resets its backoff too."""
+CRASHED_ONCE: Final = "has crashed"
+IS_PENDING: Final = "is Pending"
 OUT_OF_MEMORY: Final = "runs out of memory"
 LOST_SANDBOX: Final = "cannot start again"
 
@@ -120,7 +122,7 @@ def _of_pod(pod: Pod, cluster: ClusterView) -> Fault | None:
         if fault := _of_container(pod, status, cluster):
             return fault
     if pod.terminal or pod.pending:
-        state = "has failed" if pod.terminal else "is Pending"
+        state = "has failed" if pod.terminal else IS_PENDING
         return Fault(state, state, Origin.of(pod, "status.phase"))
     if probe := latest_event(cluster.snapshot, pod, "Unhealthy"):
         warning = f"{probe.occurrences(cluster.calendar)}{probe.with_words}"
@@ -150,7 +152,7 @@ def _of_container(pod: Pod, status: ContainerStatus, cluster: ClusterView) -> Fa
     if reason != "CrashLoopBackOff" and not _has_just_crashed(pod, status, ended, age):
         return None
     repeats = status.restart_count > 1 or reason == "CrashLoopBackOff"
-    state = "has failed" if pod.terminal else "keeps crashing" if repeats else "has crashed"
+    state = "has failed" if pod.terminal else "keeps crashing" if repeats else CRASHED_ONCE
     detail = "is in CrashLoopBackOff" if reason == "CrashLoopBackOff" else state
     if status.restart_count:
         detail = f"has restarted {format_count(status.restart_count, 'time')}"

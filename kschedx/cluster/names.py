@@ -20,6 +20,9 @@ from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.ecosystem.top_owners import TOPS_BY_LABEL
 from kschedx.snapshot.snapshot import Snapshot
 
+BARE_POD: Final = "pod"
+"""What stands for the kind of workload of a pod that has none."""
+
 _DOMAINS: Final = {
     "kubernetes.io/hostname": "node",
     "topology.kubernetes.io/zone": "zone",
@@ -59,8 +62,14 @@ def workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
     A pod without a workload gives "pod prod/report". The namespace is omitted if it equals
     `namespace`.
     """
+    kind, name = workload_kind_and_name(pod, snapshot)
+    return f"{kind} {relative_name(f'{pod.namespace}/{name}', namespace)}"
+
+
+def workload_kind_and_name(pod: Pod, snapshot: Snapshot) -> tuple[str, str]:
+    """Return the kind and name of the pod's workload; BARE_POD and its own name if it has none."""
     workload, owner = template_owner(pod, snapshot), owner_of(pod.metadata)
-    kind, name = "pod", pod.name
+    kind, name = BARE_POD, pod.name
     if workload is not None and not (workload.holds_one_revision and workload.metadata.controller):
         kind, name = workload.kind, workload.name
     elif owner is not None and workload_kind(owner.kind).holds_one_revision:
@@ -71,7 +80,7 @@ def workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
         for rule in _POOLS:
             if owner.kind in rule.below and rule.label in pod.labels:
                 kind, name = rule.kind, pod.labels[rule.label]
-    return f"{kind} {relative_name(f'{pod.namespace}/{name}', namespace)}"
+    return kind, name
 
 
 def top_workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:

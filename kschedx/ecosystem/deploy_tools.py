@@ -149,8 +149,8 @@ class Deliverer(Record):
 
     name: str
     """The kind and name for use in a sentence, such as "Helm release loki"."""
-    advice: str
-    """Sentences that tell the user where to change the object, separated by newlines.
+    advice: tuple[str, ...]
+    """Sentences that tell the user where to change the object.
 
     The placeholder {name} stands for `name`, and {item} for the object.
     """
@@ -159,20 +159,20 @@ class Deliverer(Record):
 
     def sentences(self, item: str) -> tuple[str, ...]:
         """Return advice on where to change `item`, an object such as "Deployment web"."""
-        return tuple(line.format(name=self.name, item=item) for line in self.advice.split("\n"))
+        return tuple(sentence.format(name=self.name, item=item) for sentence in self.advice)
 
 
-_IN_VALUES: Final = "Change {item} in the values of {name}"
-_IN_SOURCE: Final = "Change {item} in the source of {name}"
+_IN_VALUES: Final = "Change {item} in the values of {name}."
+_IN_SOURCE: Final = "Change {item} in the source of {name}."
 _ADD_ON: Final = Deliverer(
     "the add-on manager",
-    "The add-on manager reverts any change of {item}, so this needs a setting of your cloud.",
+    ("The add-on manager reverts any change of {item}, so this needs a setting of your cloud.",),
 )
 _EKS_ADD_ON: Final = Deliverer(
     "its EKS add-on",
     (
-        "Change {item} in the configuration values of {name}.\n"
-        "An update of the add-on may undo a patch."
+        "Change {item} in the configuration values of {name}.",
+        "An update of the add-on may undo a patch.",
     ),
     reverts=False,
 )
@@ -217,10 +217,10 @@ def deliverer_of(item: Object, tool: DeployTool, *, eks_add_on: bool = False) ->
 
 
 _DELIVERERS: Final = {
-    HELM.code: ("Helm release", f"{_IN_VALUES}.\nIts next upgrade may undo a patch."),
-    _FLUX_RELEASE.code: ("Flux HelmRelease", f"{_IN_VALUES}.\nFlux may revert a patch."),
-    _FLUX.code: ("Flux Kustomization", f"{_IN_SOURCE}.\nFlux reverts a patch."),
-    ARGO_CD.code: ("Argo CD application", f"{_IN_SOURCE}.\nArgo CD may revert a patch."),
+    HELM.code: ("Helm release", (_IN_VALUES, "Its next upgrade may undo a patch.")),
+    _FLUX_RELEASE.code: ("Flux HelmRelease", (_IN_VALUES, "Flux may revert a patch.")),
+    _FLUX.code: ("Flux Kustomization", (_IN_SOURCE, "Flux reverts a patch.")),
+    ARGO_CD.code: ("Argo CD application", (_IN_SOURCE, "Argo CD may revert a patch.")),
 }
 """For each deploy tool, what it calls an installed app, and advice on where to change the app."""
 

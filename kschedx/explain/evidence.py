@@ -146,21 +146,34 @@ class Evidence(Record, dict=True):
         return Home(self.pod, self.cluster)
 
     @cached_property
+    def _scope(self) -> tuple[str, bool]:
+        """The `scope`, and whether it names the value of a label."""
+        funnel, home = self.funnel, self.home
+        nodes = {*funnel.left_nodes, *funnel.unavailable}
+        pools = home.name(nodes)
+        named = home.all_pools.containing(nodes) if pools else []
+        by_label = any("=" in pool.name for pool in named)  # such as dedicated=data
+        if pools and nodes == {n for pool in named for n in pool.nodes}:
+            return f" of {pools}", by_label
+        if home.speaks_of_pools and funnel.excluded and nodes == home.access.selected:
+            for key, values in home.selectors.items() if len(home.selectors) == 1 else ():
+                label = f"{key}={few_names(values, 'or')}" if any(values) else key
+                return f" with {label}", any(values)
+        may_use = " that it may use" if funnel.excluded else ""
+        return f" of {pools}{may_use}" if pools else may_use, by_label
+
+    @property
     def scope(self) -> str:
         """The words after "node" that mean the nodes which the pod may use, with a leading space.
 
         Examples are " of pool general" and " that it may use". They are empty for all nodes.
         """
-        funnel, home = self.funnel, self.home
-        nodes = {*funnel.left_nodes, *funnel.unavailable}
-        pools = home.name(nodes)
-        if pools and nodes == {n for pool in home.all_pools.containing(nodes) for n in pool.nodes}:
-            return f" of {pools}"
-        if home.speaks_of_pools and funnel.excluded and nodes == home.access.selected:
-            for key, values in home.selectors.items() if len(home.selectors) == 1 else ():
-                return f" with {key}={few_names(values, 'or')}".removesuffix("=")
-        may_use = " that it may use" if funnel.excluded else ""
-        return f" of {pools}{may_use}" if pools else may_use
+        return self._scope[0]
+
+    @property
+    def scope_has_label_value(self) -> bool:
+        """Whether `scope` names a label with its value, as in " with disk=ssd"."""
+        return self._scope[1]
 
     def nodes_in_words(self, nodes: Sequence[str]) -> str:
         """Return words such as "n1 and n2", or "5 nodes of pool data" in a large cluster."""

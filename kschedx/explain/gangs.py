@@ -27,6 +27,7 @@ from kschedx.engine.attempt import Attempt
 from kschedx.engine.batch import Batch, BatchVictim, Group, GroupMember
 from kschedx.engine.causes import queues
 from kschedx.engine.causes.cause import Cause
+from kschedx.engine.causes.evictions import ActionNotConfigured, PriorityNotLower
 from kschedx.engine.causes.never_tried import SchedulingGated
 from kschedx.engine.causes.queues import GroupIncomplete, GroupNotAdmitted
 from kschedx.engine.causes.room import InsufficientResource
@@ -87,7 +88,7 @@ def no_node_wording(pod: str, evidence: Evidence) -> Wording:
     )
     reason = f"no node{usable} has enough free {unit.noun} for {pod}"
     if any(not group.stage.permanent for group in others):
-        reason = f"{pod} finds too {'few' if unit.noun == 'GPUs' else 'little'} free {unit.noun}"
+        reason = f"{pod} finds too {'few' if unit.is_gpu else 'little'} free {unit.noun}"
     story = (amounts, *(group_sentence(group, evidence) for group in others[-2:]))
     waiting = "" if distance(node)[0] else "It waits until the nodes have room for the whole gang."
     return Wording(reason, story, waiting)
@@ -162,7 +163,7 @@ def _of_members(cause: Cause, pod: str) -> Wording:
             story = "Volcano has reserved their room for it."
             waiting = "It gets a node once they have terminated."
             return Wording(f"it waits for pods that are leaving {node}", (story,), waiting)
-    first, *more = cause.sentence().split("; ")
+    first, *more = cause.clauses()
     return Wording(first, tuple(map(as_sentence, more)), "It waits until the whole gang can start.")
 
 
@@ -175,8 +176,9 @@ def _limit(shortage: queues.Shortage) -> str:
 
 
 def _too_little(shortages: Iterable[queues.Shortage], adjective: str = "") -> str:
-    nouns = [_unit(shortage).noun for shortage in shortages]
-    return f"too {'few' if nouns[0] == 'GPUs' else 'little'} {adjective}{few_names(nouns)}"
+    units = [_unit(shortage) for shortage in shortages]
+    nouns = few_names([unit.noun for unit in units])
+    return f"too {'few' if units[0].is_gpu else 'little'} {adjective}{nouns}"
 
 
 def _amounts(text: str, shortages: tuple[queues.Shortage, ...], pod: str = "") -> tuple[str, ...]:
@@ -273,6 +275,8 @@ class ProtectedPods(Record):
 
     reason: str
     pods: tuple[str, ...]
+    code: Hidden[str]
+    """The code of the cause that `reason` describes."""
 
 
 class GroupExplanation(Record):
@@ -419,12 +423,12 @@ class GroupExplanation(Record):
         if self.could_go:
             pods = few_names(self._relative(self.could_go))
             return f"Volcano may evict {pods} for it, but that does not start the gang."
-        reasons = [group.reason for group in self.protected]
-        if reasons and all(reason.startswith("action ") for reason in reasons):
+        codes = [group.code for group in self.protected]
+        if set(codes) == {ActionNotConfigured.code}:
             return "Preemption cannot help: Volcano's configuration does not enable it."
-        if len(reasons) == 1 and reasons[0].startswith("priority "):
+        if codes == [PriorityNotLower.code]:
             return "Preemption cannot help: no pod in its way has a lower priority."
-        why = ": Volcano may evict none of the pods in its way" if reasons else ""
+        why = ": Volcano may evict none of the pods in its way" if codes else ""
         return f"Preemption cannot help{why}."
 
     def _relative(self, keys: Iterable[str]) -> list[str]:
@@ -481,13 +485,13 @@ def explain_group(
     starts = tuple(batch.binds[pod] for pod in batch.binds if pod in members)
     evicted = tuple(one.pod for one in batch.evictions if one.for_pod in members)
     waiting = [m for m in group.members if m.status not in _STARTED and m.pod not in batch.binds]
-    protected: dict[str, list[str]] = {}
+    protected: dict[tuple[str, str], list[str]] = {}
     could_go = []
     for victim in victims:
         if not victim.protected_by:
             could_go.append(victim.pod)
         for cause in victim.protected_by[:1]:
-            protected.setdefault(cause.shared_sentence(), []).append(victim.pod)
+            protected.setdefault((cause.code, cause.shared_sentence()), []).append(victim.pod)
     causes = (*group.not_admitted, *group.waits)
     state = _state(group, starts=bool(starts), evicted=bool(evicted), waiting=waiting)
     nodes = {m.node for m in waiting} if state is GroupState.MAKES_ROOM and not evicted else ()
@@ -510,8 +514,8 @@ def explain_group(
         evicted=evicted,
         could_go=tuple(could_go),
         protected=tuple(
-            ProtectedPods(reason, tuple(pods))
-            for reason, pods in sorted(protected.items(), key=lambda item: -len(item[1]))
+            ProtectedPods(reason, tuple(pods), code)
+            for (code, reason), pods in sorted(protected.items(), key=lambda item: -len(item[1]))
         ),
         scheduler_message=group.message,
         may_refuse=batch.may_refuse,

@@ -3,7 +3,7 @@
 import enum
 from collections.abc import Mapping
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Self
 
 from kschedx.api.record import Record
 from kschedx.cluster.clock import CONTROLLER_SECONDS
@@ -135,6 +135,14 @@ class Need(Record):
     """The seconds for which it has been missing at least; None if that is unknown."""
     certain: bool = True
     """Whether `nodes` are meant to have it, so that an agent which avoids them is at fault."""
+    object_kind: str = ""
+    """The kind of a missing object, or "key" for a key in a Secret or a ConfigMap."""
+    object_name: str = ""
+
+    @classmethod
+    def of_object(cls, kind: str, name: str) -> Self:
+        """Return the need for an object that does not exist."""
+        return cls(NeedKind.OBJECT, f"{kind} {name}", object_kind=kind, object_name=name)
 
     @property
     def duty(self) -> Duty:

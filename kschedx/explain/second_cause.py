@@ -108,8 +108,8 @@ def short_clause(evidence: Evidence) -> str:
     causes = [cause for group in groups for cause in group.causes.values()]
     first = causes[0] if len(groups) == 1 and all(map(exceeds_node, causes)) else None
     if isinstance(first, InsufficientResource) and first.allocatable:
-        noun = evidence.unit(first.resource).noun
-        return f"it requests too {'many' if noun == 'GPUs' else 'much'} {noun}"
+        unit = evidence.unit(first.resource)
+        return f"it requests too {'many' if unit.is_gpu else 'much'} {unit.noun}"
     why, count = obstacle(groups, evidence), len(causes)
     nodes = agree(count, next(iter(evidence.funnel.left_nodes), ""), "the nodes")
     return f"{nodes} also {why}" if why else ""

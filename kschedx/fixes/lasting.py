@@ -103,7 +103,7 @@ def make_lasting(
         advice = (
             f"Kueue refuses that change, so delete {target.kind} {target.name} and create it anew."
         )
-        source = Deliverer(source.name if source else "", advice)
+        source = Deliverer(source.name if source else "", (advice,))
     if source is None:
         return Lasting(step)
     step = replace(step, deployed_by=source.name, command="" if source.reverts else step.command)

@@ -2,6 +2,7 @@
 
 import pytest
 
+from kschedx.api.selectors import DOES_NOT_EXIST, EVERYTHING, EXISTS, Requirement, Selector
 from kschedx.explain.diagnoses.neighbours.scope import with_labels
 from tests.questions import QUESTIONS, ask
 
@@ -13,13 +14,16 @@ def said(*arguments: str) -> str:
 @pytest.mark.parametrize(
     ("selector", "words"),
     [
-        ("app=web", "with app=web"),
-        ("tier does not exist", "without the label tier"),
-        ("app=web, tier exists", "with app=web, the label tier"),
-        ("everything", "with any labels"),
+        (Selector({"app": "web"}, ()), "with app=web"),
+        (Selector({}, (Requirement("tier", DOES_NOT_EXIST, ()),)), "without the label tier"),
+        (
+            Selector({"app": "web"}, (Requirement("tier", EXISTS, ()),)),
+            "with app=web, the label tier",
+        ),
+        (EVERYTHING, "with any labels"),
     ],
 )
-def test_selector_continues_the_words_a_pod(selector: str, words: str) -> None:
+def test_selector_continues_the_words_a_pod(selector: Selector, words: str) -> None:
     assert with_labels(selector) == words
 
 

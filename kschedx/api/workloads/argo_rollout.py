@@ -345,8 +345,7 @@ class ArgoRollout(Scalable, Rollable, frozen=True, kw_only=True):
             return f"as {self._current_step} requires"
         if self.canary.routed:
             return "as traffic moves only to running pods"
-        limit = self.limits.max_unavailable
-        return f"as maxUnavailable {limit} is used up" if limit else ""
+        return ""
 
     @property
     def not_simulated(self) -> str:

@@ -317,14 +317,13 @@ class Workload(PodOwner, frozen=True, kw_only=True):
     def why_old_pods_stay(self, pod: Pod, running: int, available: int) -> str | None:
         """Return why no old pod stops before the new `pod` runs; None if one may stop by itself.
 
-        The result is empty, or a clause that begins with "as". `running` and `available` count the
-        workload's pods.
+        The result is a clause that begins with "as", or empty if the reason is maxUnavailable.
+        `running` and `available` count the workload's pods.
         """
         limits = self.replica_limits
         if limits is None or available > self.replicas - limits.max_unavailable:
             return None
-        used = limits.max_unavailable
-        return f"as maxUnavailable {used} is used up" if used else ""
+        return ""
 
     def validate(self) -> Iterator[InvalidField]:
         """Yield the fields that the API server would reject. Defaults must be filled in already."""

@@ -4,7 +4,7 @@ This module also has the causes that any rule can report, such as NotModelled.
 """
 
 import enum
-from collections.abc import Hashable
+from collections.abc import Hashable, Sequence
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.api.record import Record
@@ -55,6 +55,10 @@ class Cause(Record):
         """
         raise NotImplementedError
 
+    def clauses(self) -> tuple[str, ...]:
+        """Return the independent clauses of `sentence`. Most causes have one."""
+        return (self.sentence(),)
+
     def shared_sentence(self) -> str:
         """Describe the cause without pod-specific names, so that similar pods get the same text."""
         return self.sentence()
@@ -97,6 +101,21 @@ class Cause(Record):
         return None
 
 
+class CompoundCause(Cause):
+    """Base class of the causes whose sentence may have several independent clauses."""
+
+    def clauses(self) -> tuple[str, ...]:
+        raise NotImplementedError
+
+    def sentence(self) -> str:
+        return "; ".join(self.clauses())
+
+
+def introduced(words: str, clauses: Sequence[str]) -> tuple[str, ...]:
+    """Return the clauses with some words before the first."""
+    return f"{words} {clauses[0]}", *clauses[1:]
+
+
 class SnapshotLacks(Cause):
     """The snapshot lacks a kind of object that a scheduling rule needs."""
 
@@ -110,6 +129,8 @@ class SnapshotLacks(Cause):
 
     Empty if they are cluster-scoped, or are missing in all namespaces.
     """
+    is_named: bool = False
+    """Whether `what` is the kind and name of one object, and not a description."""
 
     @classmethod
     def named(cls, kind: str, key: str) -> Self:
@@ -117,7 +138,7 @@ class SnapshotLacks(Cause):
 
         `key` is the object's "namespace/name", or only its name if it is cluster-scoped.
         """
-        return cls(kind, f"{kind} {key}", key.rpartition("/")[0])
+        return cls(kind, f"{kind} {key}", key.rpartition("/")[0], is_named=True)
 
     @property
     def _objects(self) -> str:
@@ -128,8 +149,15 @@ class SnapshotLacks(Cause):
         looked_up = f" ({self.what})" if self.what else ""
         return f"the snapshot contains no {self._objects}{looked_up}"
 
+    def facts(self) -> dict[str, Any]:
+        return {"kind": self.kind, "what": self.what, "namespace": self.namespace}
+
+    def describe_lack(self) -> str:
+        """Return words such as "no Namespace objects in the snapshot"."""
+        return f"no {self._objects} in the snapshot"
+
     def subject(self) -> str:
-        return f"not checked: no {self._objects} in the snapshot"
+        return f"not checked: {self.describe_lack()}"
 
     def detail(self) -> str:
         return ""

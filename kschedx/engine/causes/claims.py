@@ -14,12 +14,15 @@ class ClaimCause(Cause):
     claim: str
     """The PersistentVolumeClaim's "namespace/name"."""
 
-    @property
-    def _claim(self) -> str:
-        return f"PersistentVolumeClaim {self.claim}"
+    def describe(self, claim: str) -> str:
+        """Return the cause's sentence, in which the claim is called `claim`."""
+        raise NotImplementedError
+
+    def sentence(self) -> str:
+        return self.describe(f"PersistentVolumeClaim {self.claim}")
 
     def subject(self) -> str:
-        return self.sentence().replace("PersistentVolumeClaim", "claim", 1)
+        return self.describe(f"claim {self.claim}")
 
 
 class ClaimNotFound(ClaimCause):
@@ -27,8 +30,8 @@ class ClaimNotFound(ClaimCause):
 
     code: ClassVar[str] = "claim-not-found"
 
-    def sentence(self) -> str:
-        return f"{self._claim} does not exist"
+    def describe(self, claim: str) -> str:
+        return f"{claim} does not exist"
 
 
 class EphemeralClaimPending(ClaimCause):
@@ -36,8 +39,8 @@ class EphemeralClaimPending(ClaimCause):
 
     code: ClassVar[str] = "ephemeral-claim-pending"
 
-    def sentence(self) -> str:
-        return f"{self._claim} of an ephemeral volume does not exist yet"
+    def describe(self, claim: str) -> str:
+        return f"{claim} of an ephemeral volume does not exist yet"
 
 
 class ClaimOfAnotherPod(ClaimCause):
@@ -47,8 +50,8 @@ class ClaimOfAnotherPod(ClaimCause):
     pod: str
     """The pending pod's "namespace/name"."""
 
-    def sentence(self) -> str:
-        return f"{self._claim} exists but was not created for pod {self.pod}"
+    def describe(self, claim: str) -> str:
+        return f"{claim} exists but was not created for pod {self.pod}"
 
 
 class ClaimLost(ClaimCause):
@@ -57,8 +60,8 @@ class ClaimLost(ClaimCause):
     code: ClassVar[str] = "claim-lost"
     volume: str
 
-    def sentence(self) -> str:
-        return f"{self._claim} is Lost: its PersistentVolume {self.volume} does not exist"
+    def describe(self, claim: str) -> str:
+        return f"{claim} is Lost: its PersistentVolume {self.volume} does not exist"
 
 
 class ClaimBeingDeleted(ClaimCause):
@@ -66,8 +69,8 @@ class ClaimBeingDeleted(ClaimCause):
 
     code: ClassVar[str] = "claim-being-deleted"
 
-    def sentence(self) -> str:
-        return f"{self._claim} is being deleted"
+    def describe(self, claim: str) -> str:
+        return f"{claim} is being deleted"
 
 
 class ClaimNotBound(ClaimCause):
@@ -80,17 +83,15 @@ class ClaimNotBound(ClaimCause):
     volume: str = ""
     """The PersistentVolume that the claim names in `spec.volumeName`, if any."""
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         if self.volume:
-            return (
-                f"{self._claim} requests PersistentVolume {self.volume} but is not bound to it yet"
-            )
+            return f"{claim} requests PersistentVolume {self.volume} but is not bound to it yet"
         if not self.storage_class:
-            return f"{self._claim} is not bound and has no StorageClass"
+            return f"{claim} is not bound and has no StorageClass"
         if not self.class_exists:
-            return f"{self._claim} is not bound: StorageClass {self.storage_class} does not exist"
+            return f"{claim} is not bound: StorageClass {self.storage_class} does not exist"
         return (
-            f"{self._claim} is not bound yet, although StorageClass {self.storage_class} "
+            f"{claim} is not bound yet, although StorageClass {self.storage_class} "
             "binds immediately"
         )
 
@@ -166,8 +167,8 @@ class ProvisionedElsewhere(ClaimCause):
     code: ClassVar[str] = "provisioned-elsewhere"
     node: str
 
-    def sentence(self) -> str:
-        return f"the volume of {self._claim} is being provisioned for node {self.node}"
+    def describe(self, claim: str) -> str:
+        return f"the volume of {claim} is being provisioned for node {self.node}"
 
     def subject(self) -> str:
         return f"volume of claim {self.claim} is being provisioned for another node"
@@ -192,9 +193,9 @@ class NoVolumeToBind(ClaimCause):
     reserved: str = ""
     """The volume that is reserved for the claim, if any."""
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         needs = (
-            f"{self._claim} needs a volume with {show_bytes(self.size_bytes)} "
+            f"{claim} needs a volume with {show_bytes(self.size_bytes)} "
             f"of class {self.storage_class}"
         )
         if self.reserved:
@@ -243,12 +244,12 @@ class StorageExhausted(ClaimCause):
     capacities: int
     """The number of CSIStorageCapacity objects that apply to the node."""
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         need, largest = show_each(STORAGE, self.size_bytes, self.largest_bytes)
         available = f"at most {largest} can be provisioned for the node"
         if not self.capacities:
             available = "no CSIStorageCapacity applies to the node"
-        return f"{self._claim} needs {need} of class {self.storage_class}, {available}"
+        return f"{claim} needs {need} of class {self.storage_class}, {available}"
 
     def subject(self) -> str:
         return f"not enough storage of class {self.storage_class}"
@@ -271,8 +272,8 @@ class ClaimWithoutClass(ClaimCause):
 
     code: ClassVar[str] = "claim-without-class"
 
-    def sentence(self) -> str:
-        return f"{self._claim} has neither a volume nor a StorageClass"
+    def describe(self, claim: str) -> str:
+        return f"{claim} has neither a volume nor a StorageClass"
 
 
 class StorageClassNotFound(ClaimCause):
@@ -281,8 +282,8 @@ class StorageClassNotFound(ClaimCause):
     code: ClassVar[str] = "storage-class-not-found"
     storage_class: str
 
-    def sentence(self) -> str:
-        return f"{self._claim} needs StorageClass {self.storage_class}, which does not exist"
+    def describe(self, claim: str) -> str:
+        return f"{claim} needs StorageClass {self.storage_class}, which does not exist"
 
     def shared_sentence(self) -> str:
         return f"StorageClass {self.storage_class} does not exist"
@@ -303,8 +304,8 @@ class ClaimWithoutVolume(ClaimCause):
 
     code: ClassVar[str] = "claim-without-volume"
 
-    def sentence(self) -> str:
-        return f"{self._claim} has no volume yet"
+    def describe(self, claim: str) -> str:
+        return f"{claim} has no volume yet"
 
 
 class VolumeNotFound(ClaimCause):
@@ -313,8 +314,8 @@ class VolumeNotFound(ClaimCause):
     code: ClassVar[str] = "volume-not-found"
     volume: str
 
-    def sentence(self) -> str:
-        return f"{self._claim} is bound to PersistentVolume {self.volume}, which does not exist"
+    def describe(self, claim: str) -> str:
+        return f"{claim} is bound to PersistentVolume {self.volume}, which does not exist"
 
 
 class VolumeInOtherZone(ClaimCause):

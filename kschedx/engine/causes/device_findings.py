@@ -13,6 +13,7 @@ from kschedx.api.published import published
 from kschedx.api.quantity import is_quantity, nano
 from kschedx.api.record import Record
 from kschedx.api.words import agree, format_count, join_names
+from kschedx.engine.causes.cause import introduced
 
 _QUANTITY: Final = lazy_compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")
 _MAX_TEXT_LENGTH: Final = 120
@@ -336,27 +337,29 @@ class RequestFindings(Record):
         many = "all devices" if self.count is None else format_count(self.count, "device")
         return f"{many} of class {self.device_class}"
 
-    def describe_devices(self) -> str:
-        """Describe the node's devices, such as "8 devices: 7 in use by a/b; 1 free; 2 needed"."""
+    def describe_devices(self) -> tuple[str, ...]:
+        """Describe the node's devices in clauses: "8 devices: 7 in use", "1 free", "2 needed"."""
         groups = [group for group in self.groups if not group.other_class]
         if not groups:
             causes = [group.obstacle for group in self.groups]
             values = {cause.describe_values() for cause in causes if isinstance(cause, NotSelected)}
             others = sum(len(group.devices) for group in self.groups)
             why = f", whose {values.pop()}" if len(values) == 1 and any(values) else ""
-            return f"no devices of class {self.device_class} ({format_count(others, 'other')}{why})"
+            return (
+                f"no devices of class {self.device_class} ({format_count(others, 'other')}{why})",
+            )
         number = sum(len(group.devices) for group in groups)
         devices = format_count(number, "device")
         parts = list(_obstacles(groups))
         if len(parts) == 1 and not self.free:
             _, one, every = parts[0]
-            return f"{devices}, {agree(number, one, every)}"
+            return (f"{devices}, {agree(number, one, every)}",)
         texts = [f"{count} {text}" for count, text, _ in parts]
         if self.free:
             texts.append(f"{self.free} free")
         if self.count is None or self.free:
             texts.append(f"{'all' if self.count is None else self.count} needed")
-        return f"{devices}: {'; '.join(texts)}"
+        return introduced(f"{devices}:", texts)
 
 
 def _obstacles(groups: Iterable[DeviceGroup]) -> Iterator[tuple[int, str, str]]:

@@ -7,13 +7,13 @@ if the caller asks for all the reasons why a node rejects the pod.
 from typing import ClassVar
 
 from kschedx.api.words import format_count, join_names
-from kschedx.engine.causes.cause import Cause
+from kschedx.engine.causes.cause import Cause, CompoundCause, introduced
 from kschedx.engine.causes.device_findings import RequestFindings, UnusablePool, best_alternatives
 
 # Causes on one node.
 
 
-class TooFewDevices(Cause):
+class TooFewDevices(CompoundCause):
     """The scheduler cannot allocate all the devices that the pod's claims need on this node."""
 
     claims: tuple[str, ...]
@@ -75,37 +75,37 @@ class TooFewDevices(Cause):
     def _has_several_requests(self) -> bool:
         return len(best_alternatives(self.requests)) > 1
 
-    def describe_on(self, nodes: str) -> str:
+    def _describe_on(self, node: str) -> tuple[str, ...]:
         """Describe the devices on a node, such as "n1 has 2 devices, all in use by prod/a".
 
-        `nodes` is the subject, such as "n1". Return "" if no details were computed.
+        There are no clauses if no details were computed.
         """
-        detail = self.detail()
-        if not detail:
-            return ""
-        return f"on {nodes} {detail}" if self._has_several_requests else f"{nodes} has {detail}"
+        subject = f"on {node}" if self._has_several_requests else f"{node} has"
+        findings = self._findings()
+        return introduced(subject, findings) if findings else ()
+
+    def _findings(self) -> list[str]:
+        """Return clauses on the node's devices and on its unusable pools."""
+        clauses: list[str] = []
+        for request in self.lacking:
+            if request.groups and self._has_several_requests:
+                clauses += introduced(f"{request.name} finds", request.describe_devices())
+            elif request.groups:
+                clauses += request.describe_devices()
+        # A pool without devices says nothing if there are others.
+        pools = [pool for pool in self.pools if not (clauses and pool.empty)]
+        if self.stopped_at is not None:
+            conflict = "none that go together:"
+            if self._has_several_requests:
+                conflict = f"{self.stopped_at.name} finds none that go with the others:"
+            clauses += introduced(conflict, self.stopped_at.describe_devices())
+        clauses += [pool.text() for pool in pools]
+        if not clauses and self.requests:
+            clauses.append("no devices: no driver has published any")
+        return clauses
 
     def detail(self) -> str:
-        parts = [
-            f"{request.name} finds {request.describe_devices()}"
-            if self._has_several_requests
-            else request.describe_devices()
-            for request in self.lacking
-            if request.groups
-        ]
-        # A pool without devices says nothing if there are others.
-        pools = [pool for pool in self.pools if not (parts and pool.empty)]
-        if self.stopped_at is not None and self._has_several_requests:
-            request = self.stopped_at
-            parts.append(
-                f"{request.name} finds none that go with the others: {request.describe_devices()}"
-            )
-        elif self.stopped_at is not None:
-            parts.append(f"none that go together: {self.stopped_at.describe_devices()}")
-        parts += [pool.text() for pool in pools]
-        if not parts and self.requests:
-            parts.append("no devices: no driver has published any")
-        return "; ".join(parts)
+        return "; ".join(self._findings())
 
 
 class NoDevices(TooFewDevices):
@@ -115,11 +115,11 @@ class NoDevices(TooFewDevices):
     invalid_pools: bool = False
     """Whether the scheduler's message blames an invalid device pool on the node."""
 
-    def sentence(self) -> str:
-        on_node = self.describe_on("the node")
+    def clauses(self) -> tuple[str, ...]:
+        on_node = self._describe_on("the node")
         if not on_node:
-            return f"the node has too few {self._describe_kinds()}"
-        return f"needs {self.describe_requests()}, but {on_node}"
+            return (f"the node has too few {self._describe_kinds()}",)
+        return introduced(f"needs {self.describe_requests()}, but", on_node)
 
     def subject(self) -> str:
         return f"too few {self._describe_kinds()}"
@@ -132,13 +132,10 @@ class SearchTooLong(TooFewDevices):
     node: str = ""
     limit_seconds: int = 0
 
-    def sentence(self) -> str:
-        on_node = self.describe_on(self.node)
-        has = f"; {on_node}" if on_node else ""
-        return (
-            f"the scheduler gives up its search for {self._describe_kinds()} "
-            f"after {format_count(self.limit_seconds, 'second')}{has}"
-        )
+    def clauses(self) -> tuple[str, ...]:
+        limit = format_count(self.limit_seconds, "second")
+        gives_up = f"the scheduler gives up its search for {self._describe_kinds()} after {limit}"
+        return gives_up, *self._describe_on(self.node)
 
     def subject(self) -> str:
         return f"search for {self._describe_kinds()} takes too long"
@@ -150,12 +147,15 @@ class DeviceClaimCause(Cause):
     claim: str
     """The ResourceClaim's "namespace/name"."""
 
-    @property
-    def _claim(self) -> str:
-        return f"ResourceClaim {self.claim}"
+    def describe(self, claim: str) -> str:
+        """Return the cause's sentence, in which the claim is called `claim`."""
+        raise NotImplementedError
+
+    def sentence(self) -> str:
+        return self.describe(f"ResourceClaim {self.claim}")
 
     def subject(self) -> str:
-        return self.sentence().replace("ResourceClaim", "claim", 1)
+        return self.describe(f"claim {self.claim}")
 
 
 class DevicesElsewhere(DeviceClaimCause):
@@ -167,8 +167,8 @@ class DevicesElsewhere(DeviceClaimCause):
     pods: tuple[str, ...]
     """Names of the pods for which the claim is reserved, in the claim's namespace."""
 
-    def sentence(self) -> str:
-        where = f"{self._claim} has its devices on {join_names(self.where, 'or')}"
+    def describe(self, claim: str) -> str:
+        where = f"{claim} has its devices on {join_names(self.where, 'or')}"
         namespace = self.claim.partition("/")[0]
         users = join_names([f"{namespace}/{pod}" for pod in self.pods])
         return f"{where}, where {users} uses them" if len(self.pods) == 1 else where
@@ -191,9 +191,9 @@ class DeviceNotReady(DeviceClaimCause):
     failed: bool
     """True if the condition failed, False if it timed out."""
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         how = "failed" if self.failed else "did not become true in time"
-        return f"condition {self.condition} of device {self.device} of {self._claim} {how}"
+        return f"condition {self.condition} of device {self.device} of {claim} {how}"
 
 
 class OptionalOperationsMissing(DeviceClaimCause):
@@ -201,8 +201,8 @@ class OptionalOperationsMissing(DeviceClaimCause):
 
     code: ClassVar[str] = "device-needs-newer-kubelet"
 
-    def sentence(self) -> str:
-        return f"a device of {self._claim} needs a newer kubelet than the node's"
+    def describe(self, claim: str) -> str:
+        return f"a device of {claim} needs a newer kubelet than the node's"
 
 
 class LeftoverClaim(DeviceClaimCause):
@@ -213,8 +213,8 @@ class LeftoverClaim(DeviceClaimCause):
 
     code: ClassVar[str] = "leftover-device-claim"
 
-    def sentence(self) -> str:
-        return f"{self._claim} is left from an earlier attempt to schedule the pod"
+    def describe(self, claim: str) -> str:
+        return f"{claim} is left from an earlier attempt to schedule the pod"
 
 
 class ResourceNotOffered(Cause):
@@ -238,8 +238,8 @@ class MappedClaimInUse(DeviceClaimCause):
 
     code: ClassVar[str] = "device-claim-not-shared"
 
-    def sentence(self) -> str:
-        return f"{self._claim} stands for resources of the node, and another pod uses it"
+    def describe(self, claim: str) -> str:
+        return f"{claim} stands for resources of the node, and another pod uses it"
 
 
 class PodLevelTooSmall(Cause):
@@ -300,8 +300,8 @@ class DeviceClaimNotFound(DeviceClaimCause):
 
     code: ClassVar[str] = "device-claim-not-found"
 
-    def sentence(self) -> str:
-        return f"{self._claim} does not exist"
+    def describe(self, claim: str) -> str:
+        return f"{claim} does not exist"
 
 
 class DeviceClaimBeingDeleted(DeviceClaimCause):
@@ -309,8 +309,8 @@ class DeviceClaimBeingDeleted(DeviceClaimCause):
 
     code: ClassVar[str] = "device-claim-being-deleted"
 
-    def sentence(self) -> str:
-        return f"{self._claim} is being deleted"
+    def describe(self, claim: str) -> str:
+        return f"{claim} is being deleted"
 
 
 class DeviceClaimOfAnotherPod(DeviceClaimCause):
@@ -320,8 +320,8 @@ class DeviceClaimOfAnotherPod(DeviceClaimCause):
     pod: str
     """The "namespace/name" of the pending pod, which refers to the claim."""
 
-    def sentence(self) -> str:
-        return f"{self._claim} was not created for pod {self.pod}"
+    def describe(self, claim: str) -> str:
+        return f"{claim} was not created for pod {self.pod}"
 
 
 class DeviceClassNotFound(DeviceClaimCause):
@@ -332,9 +332,9 @@ class DeviceClassNotFound(DeviceClaimCause):
     """The request, or "request/subrequest" for an entry of `firstAvailable`."""
     device_class: str
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         return (
-            f"request {self.request} of {self._claim} needs DeviceClass {self.device_class}, "
+            f"request {self.request} of {claim} needs DeviceClass {self.device_class}, "
             "which does not exist"
         )
 
@@ -353,9 +353,9 @@ class RequestNotSupported(DeviceClaimCause):
     gate: str = ""
     """The feature gate that the request needs; empty if the kind of request is unknown."""
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         why = f"feature gate {self.gate} is off" if self.gate else "its kind is unknown"
-        return f"request {self.request} of {self._claim} is not supported: {why}"
+        return f"request {self.request} of {claim} is not supported: {why}"
 
 
 # Causes that end the whole attempt, even if other nodes fit.
@@ -406,10 +406,10 @@ class PoolBlocksAll(DeviceClaimCause):
     pool: str
     invalid: bool
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         state = "invalid" if self.invalid else "incomplete"
         return (
-            f"request {self.request} of {self._claim} needs all devices, but pool "
+            f"request {self.request} of {claim} needs all devices, but pool "
             f"{self.pool} of {self.driver} is {state}"
         )
 
@@ -425,9 +425,9 @@ class ConstraintBlocksAll(DeviceClaimCause):
     device: str
     """The device that violates the ResourceClaim's constraint, as "driver/pool/device"."""
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         return (
-            f"request {self.request} of {self._claim} needs all devices, but a constraint of the "
+            f"request {self.request} of {claim} needs all devices, but a constraint of the "
             f"claim excludes {self.device}"
         )
 
@@ -443,9 +443,9 @@ class TooManyDevices(DeviceClaimCause):
     """The number of devices needed by the requests that precede this one in the claim."""
     limit: int
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         needs = format_count(self.before + self.adding, "device")
-        return f"{self._claim} needs {needs}, the maximum is {self.limit}"
+        return f"{claim} needs {needs}, the maximum is {self.limit}"
 
     def short_by(self) -> int:
         return self.before + self.adding - self.limit
@@ -458,8 +458,8 @@ class ConstraintNotSupported(DeviceClaimCause):
     constraint: int
     """The constraint's index in the claim's `spec.devices.constraints`, starting at 0."""
 
-    def sentence(self) -> str:
-        return f"constraint {self.constraint + 1} of {self._claim} is not supported"
+    def describe(self, claim: str) -> str:
+        return f"constraint {self.constraint + 1} of {claim} is not supported"
 
 
 class CapacityNotCountable(DeviceClaimCause):
@@ -475,8 +475,8 @@ class CapacityNotCountable(DeviceClaimCause):
     capacity: str
     problem: str
 
-    def sentence(self) -> str:
+    def describe(self, claim: str) -> str:
         return (
             f"{self.capacity} of device {self.device} cannot be counted for request "
-            f"{self.request} of {self._claim}: {self.problem}"
+            f"{self.request} of {claim}: {self.problem}"
         )

@@ -3,23 +3,23 @@
 from typing import Any, ClassVar
 
 from kschedx.api.words import format_count
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, CompoundCause, Outcome, introduced
 
 
-class AffinityUnreadable(Cause):
+class AffinityUnreadable(CompoundCause):
     """The pod's affinity is invalid, so the scheduler rejects the pod without checking nodes."""
 
     code: ClassVar[str] = "affinity-unreadable"
     complaint: str
-    """The validation error, as Kubernetes words it."""
+    """The validation error, as Kubernetes words it. Semicolons separate several."""
     old_complaint: str = ""
     """The same error in the words of Kubernetes before 1.35; empty if they do not differ."""
 
     def facts(self) -> dict[str, Any]:
         return {"complaint": self.complaint}
 
-    def sentence(self) -> str:
-        return f"the pod's affinity is invalid: {self.complaint}"
+    def clauses(self) -> tuple[str, ...]:
+        return introduced("the pod's affinity is invalid:", self.complaint.split("; "))
 
     def subject(self) -> str:
         return "invalid affinity"
@@ -74,7 +74,7 @@ def _and_more(pod: str, count: int) -> str:
     return f"pod/{pod} and {count - 1} more" if count > 1 else f"pod/{pod}"
 
 
-class PodToBeApartFrom(Cause):
+class PodToBeApartFrom(CompoundCause):
     """The pending pod's anti-affinity matches pods in the node's topology domain."""
 
     code: ClassVar[str] = "pod-to-be-apart-from"
@@ -89,10 +89,10 @@ class PodToBeApartFrom(Cause):
     count: int
     """The number of conflicting pods. A pod counts once for each anti-affinity term it matches."""
 
-    def sentence(self) -> str:
+    def clauses(self) -> tuple[str, ...]:
         return (
-            f"{self.topology_key} {self.domain} has {_and_more(self.pod, self.count)}; "
-            f"the pod's anti-affinity excludes {self.selector}"
+            f"{self.topology_key} {self.domain} has {_and_more(self.pod, self.count)}",
+            f"the pod's anti-affinity excludes {self.selector}",
         )
 
     def subject(self) -> str:

@@ -5,7 +5,7 @@ from typing import ClassVar
 from kschedx.api.quantity import show_each
 from kschedx.api.record import Record
 from kschedx.api.words import agree, format_count, join_names
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, CompoundCause, Outcome
 
 
 class Shortage(Record):
@@ -23,17 +23,17 @@ class Shortage(Record):
         return asked, taken, limit
 
 
-def _describe_shortages(shortages: tuple[Shortage, ...], verb: str, who: str) -> str:
-    """Describe resource shortages, as in "may use 40 cpu and 38 are taken; the gang asks 8".
+def _describe_shortages(shortages: tuple[Shortage, ...], offer: str, who: str) -> tuple[str, str]:
+    """Describe shortages, as in "queue q may use 40 cpu and 38 are taken" and "the gang asks 8".
 
-    In this example, `verb` is "may use" and `who` is "the gang".
+    In this example, `offer` is "queue q may use" and `who` is "the gang".
     """
     limits, asks = [], []
     for shortage in shortages:
         asked, taken, limit = shortage.format_amounts()
         limits.append(f"{limit} {shortage.resource} and {taken} {_are(taken)} taken")
         asks.append(asked if len(shortages) == 1 else f"{asked} {shortage.resource}")
-    return f"{verb} {', '.join(limits)}; {who} asks {' and '.join(asks)}"
+    return f"{offer} {', '.join(limits)}", f"{who} asks {' and '.join(asks)}"
 
 
 def _are(amount: str) -> str:
@@ -75,18 +75,18 @@ class QueueNotOpen(Cause):
         return f"queue {self.queue} is {self.state or 'not open'}"
 
 
-class QueueFull(Cause):
+class QueueFull(CompoundCause):
     """The PodGroup is not admitted, because its `minResources` would exceed its queue's limit."""
 
     code: ClassVar[str] = "queue-full"
     queue: str
     shortages: tuple[Shortage, ...]
 
-    def sentence(self) -> str:
-        return f"queue {self.queue} {_describe_shortages(self.shortages, 'may use', 'the gang')}"
+    def clauses(self) -> tuple[str, ...]:
+        return _describe_shortages(self.shortages, f"queue {self.queue} may use", "the gang")
 
 
-class ClusterOvercommitted(Cause):
+class ClusterOvercommitted(CompoundCause):
     """The cluster has too little capacity left to admit this PodGroup.
 
     The capacity is promised to PodGroups that were admitted earlier.
@@ -99,16 +99,14 @@ class ClusterOvercommitted(Cause):
     Each has a `limit`, computed as (cluster total * overcommit factor) - amount in use.
     """
 
-    def sentence(self) -> str:
+    def clauses(self) -> tuple[str, ...]:
         first = self.shortages[0]
         asked, taken, limit = first.format_amounts()
-        return (
-            f"admitted groups ask for {taken} of the {limit} {first.resource} that the cluster can "
-            f"promise; the gang asks {asked}"
-        )
+        promised = f"{taken} of the {limit} {first.resource} that the cluster can promise"
+        return f"admitted groups ask for {promised}", f"the gang asks {asked}"
 
 
-class BeyondDeserved(Cause):
+class BeyondDeserved(CompoundCause):
     """Scheduling the pod would make its queue use more than its fair share (`deserved`)."""
 
     code: ClassVar[str] = "beyond-deserved"
@@ -118,12 +116,12 @@ class BeyondDeserved(Cause):
     at_most: bool = False
     """Whether the queue would exceed its hard maximum, rather than only its fair share."""
 
-    def sentence(self) -> str:
+    def clauses(self) -> tuple[str, ...]:
         verb = "may use" if self.at_most else "deserves"
-        return f"queue {self.queue} {_describe_shortages(self.shortages, verb, 'the pod')}"
+        return _describe_shortages(self.shortages, f"queue {self.queue} {verb}", "the pod")
 
 
-class ClusterFull(Cause):
+class ClusterFull(CompoundCause):
     """The cluster has too few free resources for the pod.
 
     The pod's queue is not the limit, because it may use the whole cluster.
@@ -137,8 +135,8 @@ class ClusterFull(Cause):
     The `limit` of each is the total amount on all nodes.
     """
 
-    def sentence(self) -> str:
-        return f"the cluster {_describe_shortages(self.shortages, 'has', 'the pod')}"
+    def clauses(self) -> tuple[str, ...]:
+        return _describe_shortages(self.shortages, "the cluster has", "the pod")
 
 
 class QueueOverused(Cause):

@@ -99,15 +99,16 @@ class HostPortTaken(Cause):
 
     def sentence(self) -> str:
         if self.held_ip == self.host_ip:
-            return f"needs {self._port()}, which pod/{self.holder} uses"
+            return f"needs {self.describe_port()}, which pod/{self.holder} uses"
         needed = " on all addresses" if self.host_ip == EVERY_ADDRESS else ""
         held = "all addresses" if self.held_ip == EVERY_ADDRESS else self.held_ip
-        return f"needs {self._port()}{needed}, which pod/{self.holder} uses on {held}"
+        return f"needs {self.describe_port()}{needed}, which pod/{self.holder} uses on {held}"
 
     def subject(self) -> str:
-        return f"{self._port()} in use"
+        return f"{self.describe_port()} in use"
 
-    def _port(self) -> str:
+    def describe_port(self) -> str:
+        """Return words such as "host port 80/TCP"."""
         address = "" if self.host_ip == EVERY_ADDRESS else f"{self.host_ip}:"
         return f"host port {address}{self.port}/{self.protocol}"
 

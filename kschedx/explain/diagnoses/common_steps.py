@@ -46,20 +46,20 @@ def advise_waiting(action: str, *notes: str) -> ManualStep:
     return ManualStep(action, notes, changes=False, approach=Approach.WAIT)
 
 
-def recreate_step(evidence: Evidence, *notes: str) -> ManualStep:
+def recreate_step(evidence: Evidence, *notes: str, verb: str = "Delete") -> ManualStep:
     """Return the step that deletes the pod and has it created again, with its risk."""
     pod, owner = evidence.pod, evidence.pod.metadata.controller
     if owner is None:
         command = recreate_command(pod, (), evidence.snapshot) if evidence.exists else ""
         save = () if command else ("Save the pod's manifest first.",)
         notes = ("It has no controller.", *save, *notes)
-        return ManualStep("Delete the pod and create it again.", notes, command)
+        return ManualStep(f"{verb} the pod and create it again.", notes, command)
     kind = workload_kind(owner)
     if kind.runs_to_completion:
         notes += ("That can count as a failure, and fails the Job if its backoffLimit is used up.",)
     elif not kind.recreates_deleted_pods and not operator_of_pod(pod, evidence.snapshot):
         notes += (f"Check first that its {owner.kind} replaces a deleted pod, and does not fail.",)
-    action = f"Delete the pod, so that {evidence.workload_of(pod)} recreates it."
+    action = f"{verb} the pod, so that {evidence.workload_of(pod)} recreates it."
     return ManualStep(action, notes, delete_command([pod.key]))
 
 

@@ -1,16 +1,16 @@
 """The diagnoses for a pod to which nothing more specific applies."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, Self
 
-from kschedx.api.words import agree
+from kschedx.api.words import agree, as_sentence
 from kschedx.cluster.events import events_of
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.state import all_left, clause_on, named_or_counted
-from kschedx.explain.diagnoses.scheduler.sentences import early_causes, is_short, plain
+from kschedx.explain.diagnoses.scheduler.sentences import early_causes, is_short
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.rejections.funnel import Stage
-from kschedx.explain.rejections.funnel_rows import group_sentence, node_sentences, phrase
+from kschedx.explain.rejections.funnel import NodeGroup, Stage
+from kschedx.explain.rejections.funnel_rows import node_sentences, phrase
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.snapshot.events import event_subjects
@@ -40,13 +40,19 @@ class MixedCauses(Diagnosis):
         codes = tuple(dict.fromkeys(group.cause.code for group in evidence.left))
         return cls(codes) if codes else None
 
-    def reason(self, evidence: Evidence) -> str:
+    def _headline(self, evidence: Evidence) -> tuple[str, Sequence[NodeGroup]]:
+        """Return the clause for the headline, and the groups of nodes whose cause it names."""
         *others, last = evidence.funnel.left
         if not others:
-            return f"{all_left(evidence)} {phrase(last, evidence)}"
+            return f"{all_left(evidence)} {phrase(last, evidence)}", [last]
         first = f"{named_or_counted(last.nodes)} {phrase(last, evidence)}"
         both = f"{first}, and {clause_on(others, evidence)}"
-        return both if len(both.split()) <= _MAX_WORDS else f"{first}, and no other node fits"
+        if len(both.split()) > _MAX_WORDS:
+            return f"{first}, and no other node fits", [last]
+        return both, [last] if len(others) > 1 else [last, *others]
+
+    def reason(self, evidence: Evidence) -> str:
+        return self._headline(evidence)[0]
 
     def shared_reason(self, evidence: Evidence) -> str:
         left = evidence.funnel.left
@@ -54,12 +60,14 @@ class MixedCauses(Diagnosis):
         return f"{agree(len(left[-1].nodes), *words)} {phrase(left[-1], evidence)}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        headline = self.reason(evidence)
+        in_headline = {phrase(group, evidence) for group in self._headline(evidence)[1]}
         for group in reversed(evidence.funnel.left[-_MAX_GROUPS:]):
             sentence = node_sentences(group, evidence)[0]
-            adds_nothing = group.stage not in _SAID_IN_FULL or phrase(group, evidence) in headline
-            detail = group.cause.sentence().replace("; ", ", and ")
-            if sentence == group_sentence(group, evidence) and adds_nothing and is_short(detail):
+            adds_nothing = (
+                group.stage not in _SAID_IN_FULL or phrase(group, evidence) in in_headline
+            )
+            detail = ", and ".join(group.cause.clauses())
+            if adds_nothing and not group.lacks_amount and is_short(detail):
                 sentence = f"On {group.nodes[0]}: {detail}."
                 if group.stage is Stage.TAINTS:  # the detail would only name the taint again
                     sentence = "The pod has no toleration that matches that taint."
@@ -109,17 +117,22 @@ class OtherCause(Diagnosis):
             has_nodes = evidence.attempt.node_count
             return "the replay shows no cause" if has_nodes else "the cluster has no nodes"
         text = causes[0].sentence()
-        return text if is_short(text) else "the scheduler rejects it before it checks any node"
+        if is_short(text, len(causes[0].clauses())):
+            return text
+        return "the scheduler rejects it before it checks any node"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        causes = early_causes(evidence)
-        text = causes[0].shared_sentence() if causes else ""
-        return text if text and is_short(text) else self.reason(evidence)
+        for cause in early_causes(evidence)[:1]:
+            if is_short(cause.shared_sentence(), len(cause.clauses())):
+                return cause.shared_sentence()
+        return self.reason(evidence)
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        texts = list(dict.fromkeys(cause.sentence() for cause in early_causes(evidence)))
-        if texts:
-            yield from map(plain, texts[1:3] if is_short(texts[0]) else texts[:2])
+        causes = list(dict.fromkeys(cause.clauses() for cause in early_causes(evidence)))
+        if causes:
+            is_in_headline = is_short(causes[0][0], len(causes[0]))
+            for clauses in causes[1:3] if is_in_headline else causes[:2]:
+                yield as_sentence(", and ".join(clauses))
             yield "The scheduler checks no node until this is corrected."
         elif said := quoted_reason(evidence.pod):
             yield f"The scheduler reports {said}."

@@ -88,7 +88,7 @@ class RolloutStuck(Diagnosis):
                 unit = evidence.unit(resource)
                 nodes = evidence.cluster.nodes.values()
                 if sum(node.allocatable.get(resource, 0) for node in nodes) == 1:
-                    return f"{holds} the only {unit.amount(1).removeprefix('1 ')}"
+                    return f"{holds} the only {unit.noun_for(1)}"
                 return f"{holds} the {unit.noun} that it needs"
             case room.HostPortTaken(port=port):
                 return f"{holds} host port {port}"
@@ -107,9 +107,12 @@ class RolloutStuck(Diagnosis):
         pods, cause = agree(len(self.old_pods), "pod", "pods"), self._cause(evidence)
         deadlock = evidence.what_if.deadlock
         assert deadlock is not None
+        because = deadlock.because
+        if self.max_unavailable and not because:
+            because = f"as maxUnavailable {self.max_unavailable} is used up"
         yield (
             f"{deadlock.workload.kind} {self.deployment} keeps the old {pods} until the new "
-            f"one is Ready{deadlock.because and f', {deadlock.because}'}."
+            f"one is Ready{because and f', {because}'}."
         )
         yield f"The new one {self._needs(cause, evidence)}."
         for claim in islice((each.claim for each in out_of_reach(evidence).values()), 1):
@@ -130,7 +133,7 @@ class RolloutStuck(Diagnosis):
                 if not is_extended(resource):
                     return f"requests {wanted}, which {self.node} only has free without {old}"
                 if cause.allocatable == 1:
-                    wanted = f"the {wanted.removeprefix('1 ')}"
+                    wanted = f"the {unit.noun_for(need)}"
                 return f"needs {wanted} of {self.node}, which {old} has"
             case TooManyPods():
                 return f"needs a pod slot, which {self.node} only has free without {old}"

@@ -100,6 +100,8 @@ class NewNode(Record):
     """Other pending pods that would run on the same new node."""
     starting: str = ""
     """The name of the NodeClaim or node if it is already starting; otherwise empty."""
+    source: Hidden[str] = ""
+    """The bare name of the `starting` NodeClaim or node, or else of the NodePool; may be empty."""
 
     @property
     def verb(self) -> str:
@@ -327,9 +329,8 @@ def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUp
     node, snapshot = forecast.node, cluster.snapshot
     if node is None or not forecast.adds:
         return forecast
-    name = (node.starting or node.group).rpartition(" ")[2]
     kinds = (NodeClaim, Node) if node.starting else (NodePool,)
-    start = next(filter(None, (snapshot.get(kind, name) for kind in kinds)), None)
+    start = next(filter(None, (snapshot.get(kind, node.source) for kind in kinds)), None)
     begun = cluster.calendar.seconds(start.metadata.creation_timestamp) if start else None
     if begun is not None:
         waited = -begun if node.starting else min(waited, -begun)

@@ -205,7 +205,7 @@ class Deadlock(Record):
     nodes: NodeNames
     """The node that the pod would get without the older pods; several if they tie."""
     because: Hidden[str] = ""
-    """A clause on why the older pods stay, such as "as maxUnavailable 1 is used up", or ""."""
+    """A clause on why the older pods stay, such as "as step 2 requires"; empty for the limit."""
 
     @published
     def message(self) -> str:
@@ -214,10 +214,9 @@ class Deadlock(Record):
         names = join_names([pod.key for pod in self.pods])
         used_up = ", used up" if self.max_unavailable else ""
         limit = f"maxUnavailable {self.max_unavailable}{used_up}"
-        why = limit if "maxUnavailable" in self.because else self.because or limit
         return (
             f"it fits only without the older {older} {names}, which {self.workload.kind} "
-            f"{self.workload.name} keeps until it is Ready ({why})"
+            f"{self.workload.name} keeps until it is Ready ({self.because or limit})"
         )
 
     @published

@@ -65,6 +65,7 @@ class AdmittedWithoutNodes(AdmissionDiagnosis):
     code = "admitted-without-nodes"
     helps = "What helps any Pending pod. Keep the quota within what the nodes have."
     state: ClassVar[str] = "has quota, but"
+    reason_continues_state = True
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
@@ -88,6 +89,7 @@ class AdmittedButSuspended(AdmissionDiagnosis):
     fixed_shared_reason = "has quota, but is still suspended"
     awaits_kueue = True
     state: ClassVar[str] = "has quota, but"
+    reason_continues_state = True
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
@@ -172,7 +174,7 @@ class AdmissibleNow(AdmissionDiagnosis):
 
     def reason(self, evidence: AdmissionEvidence) -> str:
         fit = evidence.fit
-        but = f", but {fit.reason}" if fit and fit.unplaced and not fit.rescue else ""
+        but = f", but {fit.reason}" if fit and fit.is_blocked else ""
         return f"it would get quota now{but}"
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
@@ -191,7 +193,7 @@ class AdmissibleNow(AdmissionDiagnosis):
             yield "Kueue normally acts on this within seconds."
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-        if (fit := evidence.fit) and fit.unplaced and not fit.rescue:
+        if evidence.fit and evidence.fit.is_blocked:
             yield ManualStep("Add nodes for its flavor, or make room on those that exist.")
         if evidence.workload.metadata.uid and not evidence.snapshot.has_what_if_changes:
             yield check_controller()
@@ -459,7 +461,8 @@ def explain_admission(
     starts &= all(part.gap not in _TOPOLOGY for part in verdict.not_checked)
     fit = evidence.fit if starts else None
     outlook = [*diagnosis.outlook(evidence)]
-    if starts and not (fit and fit.unplaced and fit.reason in reason):
+    is_in_reason = isinstance(diagnosis, AdmissibleNow) and fit and fit.is_blocked
+    if starts and not is_in_reason:
         outlook += filter(None, [sentences.nodes(evidence)])
     table = sentences.flavor_rows(evidence) if diagnosis.shows_flavors else []
     held = evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
@@ -480,6 +483,7 @@ def explain_admission(
             {name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
         ),
         target=queued.target,
+        reason_continues_state=diagnosis.reason_continues_state,
         finding=fits is False or not isinstance(diagnosis, AdmissibleNow | Admitted),
         workload=workload.key if queued.workload else "",
         local_queue=workload.spec.queue_name,

@@ -21,6 +21,8 @@ class AdmissionDiagnosis(BaseDiagnosis[AdmissionEvidence]):
     awaits_kueue: ClassVar[bool] = False
     """Whether the next step is up to Kueue's controller."""
     state: ClassVar[str] = "is not admitted"
+    reason_continues_state: ClassVar[bool] = False
+    """Whether `state` ends in a conjunction, so that the reason follows it without a colon."""
 
     def outlook(self, evidence: AdmissionEvidence) -> Iterable[str]:
         return (NOTHING_HELPS,) if self.lasting else ()

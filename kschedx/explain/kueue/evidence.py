@@ -16,6 +16,7 @@ from kschedx.api.release import Release
 from kschedx.api.words import few_names
 from kschedx.cluster.clock import Calendar, format_duration
 from kschedx.cluster.device_claims import with_claims
+from kschedx.cluster.names import relative_name
 from kschedx.cluster.pod_creation import admit_pod
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
@@ -68,6 +69,11 @@ class NodeFit(Record, dict=True):
         return ""
 
     @property
+    def is_blocked(self) -> bool:
+        """Whether a pod gets no node, not even by preemption or an autoscaler."""
+        return self.unplaced is not None and not self.rescue
+
+    @property
     def reason(self) -> str:
         """Why a pod gets no node, as a clause; empty if all get one."""
         if self.unplaced is None:
@@ -83,7 +89,7 @@ def no_node_reason(evidence: Evidence) -> str:
         return diagnose(evidence).reason(evidence)
     unit, need = evidence.unit(shortage.resource), shortage.need(shortage.resource)
     which = "" if len(shortage.nodes) == len(evidence.cluster.nodes) else " that it may use"
-    return f"no node{which} has {unit.amount(need, needed=True).replace(' ', ' free ')}"
+    return f"no node{which} has {unit.number(need, needed=True)} free {unit.noun_for(need)}"
 
 
 class NodeCheck(Record):
@@ -300,7 +306,8 @@ class AdmissionEvidence(Record, dict=True):
 
     def name(self, key: str) -> str:
         """Return the owner of a Workload, such as "Job train", without the own namespace."""
-        return str(self.kueue.index.by_key[key].owner).replace(f" {self.namespace}/", " ")
+        kind, namespace, name = self.kueue.index.by_key[key].owner
+        return f"{kind} {relative_name(f'{namespace}/{name}', self.namespace)}"
 
     def names(self, keys: Iterable[str]) -> str:
         return few_names(list(dict.fromkeys(map(self.name, keys))))

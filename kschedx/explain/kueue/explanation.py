@@ -32,6 +32,8 @@ class AdmissionExplanation(Record):
     """The name to pass to `kschedx why` for a full explanation."""
     subject: Hidden[str] = ""
     """The subject of the headline, if it is not the first of `workloads`."""
+    reason_continues_state: Hidden[bool] = False
+    """Whether the headline has no colon between the state and the reason."""
     finding: bool = True
     """Whether something blocks the workload."""
     workload: str = ""
@@ -67,9 +69,9 @@ class AdmissionExplanation(Record):
     @published
     def message(self) -> str:
         """The headline: the workload's state and its cause, in one sentence."""
-        state = self.diagnosis.state
-        joint = " " if state.endswith(" but") else ": "
-        return f"{self.subject or self.workloads[0]} {state}{joint}{self.diagnosis.reason}."
+        state, reason = self.diagnosis.state, self.diagnosis.reason
+        separator = " " if self.reason_continues_state else ": "
+        return f"{self.subject or self.workloads[0]} {state}{separator}{reason}."
 
     @property
     def details(self) -> tuple[tuple[str, str], ...]:

@@ -18,7 +18,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import PodTemplate, Toleration
 from kschedx.api.quantity import amount, exact
 from kschedx.api.record import replace
-from kschedx.api.words import agree, as_sentence, few_names, format_count
+from kschedx.api.words import agree, as_sentence, capitalized, few_names, format_count
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.references import ObjectIdentity
@@ -478,7 +478,7 @@ def _admission(after: AdmissionEvidence) -> tuple[str, bool]:
         return gets, True
     if fit.unplaced is None:
         return f"{gets}, and {agree(count, 'the pod fits a node', 'the pods fit the nodes')}", True
-    rescue = f". {as_sentence(fit.rescue)[:-1]}" if fit.rescue else ""
+    rescue = f". {capitalized(fit.rescue)}" if fit.rescue else ""
     return f"{gets}, but {fit.reason}{rescue}", bool(rescue)
 
 

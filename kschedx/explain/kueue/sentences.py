@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.api.credentials import without_credentials
 from kschedx.api.kueue import ClusterQueue, KueueWorkload, LocalQueue, ResourceFlavor
-from kschedx.api.words import agree, few_names, format_count, join_names, quoted
+from kschedx.api.words import agree, as_sentence, few_names, format_count, join_names, quoted
 from kschedx.cluster.clock import format_duration
 from kschedx.explain.kueue.evidence import AdmissionEvidence
 from kschedx.kueue import results
@@ -70,8 +70,8 @@ def gap(part: results.UncheckedPart, evidence: AdmissionEvidence | None = None) 
     return _GAPS[part.gap].format(subject)
 
 
-def caveats(evidence: AdmissionEvidence, told: str) -> Iterator[str]:
-    """Yield sentences on what was not checked and is not in `told`, then Kueue's own status."""
+def caveats(evidence: AdmissionEvidence, reason: str) -> Iterator[str]:
+    """Yield sentences on what was not checked, except the `reason`, then Kueue's own status."""
     parts = evidence.verdict.not_checked
     unread = [
         f"{part.subject}s" if part.subject else "Kueue's settings"
@@ -82,7 +82,7 @@ def caveats(evidence: AdmissionEvidence, told: str) -> Iterator[str]:
         yield f"{join_names(unread)} were not read, so defaults are assumed."
     others = (KueueGap.BLOCK_ADMISSION, KueueGap.OLD_VERSION)
     clauses = (gap(part, evidence) for part in parts if part.decisive or part.gap in others)
-    rest = [clause for clause in dict.fromkeys(clauses) if clause not in told]
+    rest = [clause for clause in dict.fromkeys(clauses) if clause != reason]
     yield from (f"Not checked: {clause}." for clause in rest[:_MAX_ROWS])
     for part in parts if evidence.pending else ():
         if part.gap is KueueGap.PODS_READY_TIMEOUT:
@@ -220,7 +220,9 @@ def holder_rows(evidence: AdmissionEvidence) -> list[tuple[str, str]]:
         other = evidence.kueue.replay.workloads[key]
         priority = other.workload.spec.priority
         notes = [f"priority {priority}"] if priority != evidence.workload.spec.priority else []
-        name = ", ".join([evidence.name(key), *notes, *["about to be admitted"][other.had_quota :]])
+        if not other.had_quota:
+            notes.append("about to be admitted")
+        name = ", ".join([evidence.name(key), *notes])
         amounts[name] = amounts.get(name, 0) + amount
     for name, account in evidence.borrowers(shortfall).items():
         users = evidence.names(account.holders)
@@ -244,9 +246,9 @@ def nodes(evidence: AdmissionEvidence) -> str:
         return "Whether its pods would fit the nodes is not checked."
     pods = agree(fit.wanted, "its pod", f"its {fit.wanted} pods")
     if fit.unplaced is None and now.unplaced is None:
-        return f"{'With quota, ' if evidence.waits else ''}{pods} would fit the nodes.".capitalize()
+        return as_sentence(f"{'with quota, ' if evidence.waits else ''}{pods} would fit the nodes")
     if fit.unplaced is None:
-        return f"{pods.capitalize()} would fit the nodes only once other workloads have finished."
+        return as_sentence(f"{pods} would fit the nodes only once other workloads have finished")
     if fit.rescue:
         return f"On the nodes, {fit.reason}, but {fit.rescue}."
     return f"Quota alone would not help: {fit.reason}."

@@ -308,7 +308,7 @@ def _by_release(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tuple[
     Other broken pods of that release are more often victims than the cause.
     """
     roles = set(actor.need.duty.words.split()) - set(words_in(asker.name))
-    kind, _, missing = actor.need.name.partition(" ")
+    kind, missing = actor.need.object_kind, actor.need.object_name
     for program, related in neighbours_of(asker, snapshot) if kind != "key" else ():
         pod, name = program.example, set(words_in(program.name))
         # Any program may be called a controller, so its name must also resemble the object's.

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Final, Literal
+from typing import Any, Final, Literal
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.lease import Lease
@@ -12,7 +12,13 @@ from kschedx.api.words import as_sentence, begin_sentence
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.daemon_pods import all_tolerations, why_excluded
-from kschedx.cluster.health import LOST_SANDBOX, OUT_OF_MEMORY, fault_of, missing_machines
+from kschedx.cluster.health import (
+    IS_PENDING,
+    LOST_SANDBOX,
+    OUT_OF_MEMORY,
+    fault_of,
+    missing_machines,
+)
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.programs import Program
@@ -44,10 +50,10 @@ _DEADLOCKS: Final = {
 }
 """The way out for an actor that needs what it provides."""
 _REPAIRS: Final = {
-    OUT_OF_MEMORY: "Give {} a higher memory limit.",
-    LOST_SANDBOX: "Check the container runtime of {1}, as {0} gets no sandbox there either.",
+    OUT_OF_MEMORY: "give {} a higher memory limit",
+    LOST_SANDBOX: "check the container runtime of {1}, as {0} gets no sandbox there either",
 }
-"""The step for a state of an actor's pod, with the actor's name and its node."""
+"""The remedy for a state of an actor's pod, with the actor's name and its node."""
 _CIRCLE: Final = "circle"
 """The code of a lead back to a pod from which the investigation has come. It is never shown."""
 _OVERDUE: Final = "Waiting has not helped so far."
@@ -175,15 +181,36 @@ def _broken(actor: Actor, program: Program, state: str, report: Sentence, step: 
         wanted=need.duty.wanted.format(need.name),
     )
     if actor.certainty is not Certainty.SEEN:
-        action = f"Check whether {name} should {task}."
-        notes = f"If so, {step.action[0].lower()}{step.action[1:]}", *step.notes
-        return replace(lead, steps=(replace(step, action=action, notes=notes),))
+        return replace(lead, steps=(step,))
     return replace(
         lead,
         sentences=(begin_sentence(f"{name} should {task}"), report),
         outlook=f"It waits until that {program.kind} works.",
         steps=(step,),
     )
+
+
+def _repair_step(
+    actor: Actor, program: Program, remedy: str, *notes: str, **fields: Any
+) -> ManualStep:
+    """Return the step for a remedy, which is a clause. An unsure role is to be checked first."""
+    if actor.certainty is Certainty.SEEN:
+        return ManualStep(as_sentence(remedy), notes, **fields)
+    return ManualStep(_check_role(actor, program), (f"If so, {remedy}.", *notes), **fields)
+
+
+def _adopted_step(actor: Actor, program: Program, step: ManualStep) -> ManualStep:
+    """Return a step from the diagnosis of the actor's workload, for the pod that waits for it."""
+    step = replace(step, in_template=False)
+    if actor.certainty is Certainty.SEEN:
+        return step
+    notes = f"If so: {step.action}", *step.notes
+    return replace(step, action=_check_role(actor, program), notes=notes)
+
+
+def _check_role(actor: Actor, program: Program) -> str:
+    task = actor.need.duty.task.format(actor.need.name)
+    return f"Check whether {_title(actor, program)} should {task}."
 
 
 def _title(actor: Actor, program: Program) -> str:
@@ -198,15 +225,16 @@ def _broken_pod(
     assert fault is not None
     is_seen, subject = actor.certainty is Certainty.SEEN, f"Pod {pod.key}{actor.on_node}"
     name, lead = _title(actor, program) if is_seen else "it", partial(_broken, actor, program)
+    repair = partial(_repair_step, actor, program)
     report, log = fault.statement(subject), log_command(pod, fault.container)
     if fault.container or not pod.pending:
-        action = _REPAIRS.get(fault.state, "Repair {}.").format(name, pod.spec.node_name)
-        found = lead(fault.state, report, ManualStep(action, confirm=log))
+        remedy = _REPAIRS.get(fault.state, "repair {}").format(name, pod.spec.node_name)
+        found = lead(fault.state, report, repair(remedy, confirm=log))
         age = evidence.seconds_since(pod.metadata.creation_timestamp)
         is_new = not (fault.container or pod.terminal) and age and age < RETRY_SECONDS
         return _only_starts(found) if is_new else found
     deeper = follow(pod)
-    step = ManualStep(f"Repair {name}.", confirm=kschedx("why", pod.key))
+    step = repair(f"repair {name}", confirm=kschedx("why", pod.key))
     if deeper is None:
         return lead(fault.state, report, step)
     if isinstance(deeper, str):
@@ -214,10 +242,10 @@ def _broken_pod(
     if any(each.code == _CIRCLE for each in deeper.lead.because):  # its answer would point back
         step = replace(step, confirm=next((s.confirm for s in deeper.lead.steps if s.confirm), ""))
     notes = tuple(each.action for each in deeper.lead.steps[:1] if each.changes)
-    adds = fault.state == "is Pending" and deeper.is_sure  # "cannot pull its image" says enough
+    adds = fault.state == IS_PENDING and deeper.is_sure  # "cannot pull its image" says enough
     if adds:
         report = Statement(f"{subject} is Pending: {deeper.lead.message}.", deeper.lead.source)
-    found = lead(fault.state, report, replace(step, notes=notes))
+    found = lead(fault.state, report, replace(step, notes=(*step.notes, *notes)))
     found = _with_deeper(found, replace(deeper.lead, in_headline=adds))
     calendar = evidence.cluster.calendar
     progress = pod.spec.node_name and StartProgress.of(pod, evidence.snapshot, calendar)
@@ -248,25 +276,27 @@ def _without_pod(actor: Actor, program: Program, evidence: Evidence, follow: Fol
     workload, title = program.workload, _title(actor, program)
     name = title if actor.certainty is Certainty.SEEN else "it"
     node, state = evidence.cluster.nodes.get(actor.node), f"has no pod{actor.on_node}"
-    lead, step = partial(_broken, actor, program), ManualStep(f"Let {name} run on {actor.node}.")
+    lead, repair = partial(_broken, actor, program), partial(_repair_step, actor, program)
+    let_run = f"let {name} run on {actor.node}"
     if workload and workload.one_per_node and node and (excluded := why_excluded(workload, node)):
         why, remedy = excluded
-        step = replace(step, notes=(remedy,))
+        step = repair(let_run, remedy)
         if RequiredNodeAffinity.of(Pod(spec=workload.template.spec)).matches(node):
             state, why = why, f"has no pod on {node.name}, whose taint keeps it out"
         if edit := _misspelt_taint(workload, node, evidence):
             why, then = f"tolerates {edit.right}", f"{title} then gets a pod on {node.name}."
-            step = ManualStep(as_sentence(edit.message), (then,), edit.command)
-            step = replace(step, approach=Approach.CORRECT)
+            step = repair(edit.message, then, command=edit.command, approach=Approach.CORRECT)
         found = lead(state, f"{title} {why}.", step)
     elif workload is None:
-        notes = ("Check its selector and its tolerations.",)
-        found = lead(state, f"{title} has pods only on other nodes.", replace(step, notes=notes))
+        step = repair(let_run, "Check its selector and its tolerations.")
+        found = lead(state, f"{title} has pods only on other nodes.", step)
     else:
-        step = reading_step(f"Find out why {name} has no pod.", describe_command(workload))
+        step = repair(
+            f"find out why {name} has no pod", confirm=describe_command(workload), changes=False
+        )
         deeper = follow(workload)
         if isinstance(deeper, Followed) and deeper.is_sure:
-            step = next((replace(each, in_template=False) for each in deeper.lead.steps), step)
+            step = next((_adopted_step(actor, program, each) for each in deeper.lead.steps), step)
             report = Statement(
                 f"{title} has no pod because {deeper.lead.message}.", deeper.lead.source
             )

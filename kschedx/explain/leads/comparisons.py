@@ -73,7 +73,7 @@ _PLACES: Final = {
 
 def similar_object(need: Need, evidence: Evidence) -> Lead | None:
     """Return a lead if an object exists whose name is almost that of a missing one."""
-    kind, _, name = need.name.partition(" ")
+    kind, name = need.object_kind, need.object_name
     users = _existing(kind, evidence)
     meant = meant_name(name, users)
     if not meant:

@@ -121,6 +121,12 @@ class NodeGroup(Record, dict=True):
         return next(iter(self.causes.values()))
 
     @property
+    def lacks_amount(self) -> bool:
+        """Whether the nodes have a resource that the pod requests, but too little of it."""
+        is_short = isinstance(self.cause, room.InsufficientResource)
+        return is_short and self.stage is not Stage.HARDWARE
+
+    @property
     def is_control_plane(self) -> bool:
         """Whether the group's nodes reject the pod because of the control-plane taint."""
         cause = self.cause

@@ -2,13 +2,14 @@
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
-from typing import Any, Final, Self
+from functools import partial
+from typing import Any, Final, NamedTuple, Self
 
 from kschedx.api.node import Taint
 from kschedx.api.published import Hidden, NodeNames
 from kschedx.api.quantity import show, show_shortfall
 from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, as_sentence, few_names, format_count
+from kschedx.api.words import agree, as_sentence, capitalized, few_names, format_count
 from kschedx.cluster.home import MIN_NODES_FOR_POOLS, Home
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.ownership import is_one_per_node
@@ -16,7 +17,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.units import Unit
 from kschedx.ecosystem.taints import CONTROL_PLANE, LEAVING, TROUBLES, is_startup_taint
 from kschedx.engine.causes import claims, devices, legacy, neighbours, placement, room
-from kschedx.engine.causes.cause import Cause
+from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.evidence import Evidence
@@ -55,7 +56,7 @@ class ClosestNode(Record):
         for other in cluster.nodes[node].pods:
             state = " (terminating)" if other.terminating else ""
             name = evidence.workload_of(other.pod)
-            amounts[f"{name[0].upper()}{name[1:]}{state}"] += other.requests.get(resource, 0)
+            amounts[f"{capitalized(name)}{state}"] += other.requests.get(resource, 0)
         for other in reserving_pods(node, pod, cluster):
             name = f"reserved for pod {evidence.name(other.key)}"
             amounts[name] += other.spec_requests.get(resource, 0)
@@ -153,9 +154,9 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
     """
     funnel = evidence.funnel
     foreign = funnel.foreign.difference(funnel.left_nodes) if funnel.groups else frozenset()
-    alike: dict[tuple[Stage, str, str], dict[str, Cause]] = {}
+    alike: dict[tuple[Stage, str, Predicate], dict[str, Cause]] = {}
     for group in without_nodes(funnel.groups, foreign):
-        key = group.stage, group.cause.code, _plural_phrase(group, evidence)
+        key = group.stage, group.cause.code, predicate(group, evidence)
         alike.setdefault(key, {}).update(group.causes)
     groups = (NodeGroup(stage, causes) for (stage, *_), causes in alike.items())
     rows = [
@@ -169,12 +170,12 @@ def funnel_rows(evidence: Evidence) -> tuple[FunnelRow, ...]:
 def _foreign_row(foreign: Set[str], evidence: Evidence) -> FunnelRow:
     access = evidence.home.access
     nodes = tuple(name for name in evidence.cluster.nodes if name in foreign)
-    code, words = placement.NodeAffinityMismatch.code, "have labels or taints that rule it out"
+    code, words = placement.NodeAffinityMismatch.code, _have("labels or taints that rule it out")
     if foreign.isdisjoint(access.selected):
-        words = "do not have the labels that it requires"
+        words = _LACK_LABELS
     elif foreign.isdisjoint(access.tolerated):
-        code, words = placement.UntoleratedTaint.code, "have taints that it does not tolerate"
-    return FunnelRow(code, _agreeing(words, nodes), permanent=True, nodes=nodes, is_foreign=True)
+        code, words = placement.UntoleratedTaint.code, _have("taints that it does not tolerate")
+    return FunnelRow(code, words.about(nodes), permanent=True, nodes=nodes, is_foreign=True)
 
 
 def _with_pools(row: FunnelRow, home: Home) -> FunnelRow:
@@ -193,23 +194,42 @@ def _with_pools(row: FunnelRow, home: Home) -> FunnelRow:
 
 
 _MAX_OBSTACLE_WORDS: Final = 8
-_SINGULAR: Final = {"are": "is", "have": "has", "do": "does", "lack": "lacks", "run": "runs"}
+_SINGULAR: Final = {"are": "is", "have": "has", "do": "does", "lack": "lacks"}
 """The singular of each verb that begins a phrase such as "are cordoned", if it differs."""
+
+
+class Predicate(NamedTuple):
+    """What is wrong with some nodes, as the words that follow their names."""
+
+    verb: str
+    """The first word, in the plural."""
+    rest: str
+    has_colon: bool = False
+    """Whether `rest` has a colon, and so cannot follow the one in a headline."""
+
+    def about(self, nodes: Sequence[str]) -> str:
+        """Return the words in the form that agrees with the number of nodes."""
+        return f"{agree(len(nodes), _SINGULAR.get(self.verb, self.verb), self.verb)} {self.rest}"
+
+
+_are: Final = partial(Predicate, "are")
+_have: Final = partial(Predicate, "have")
+_lack: Final = partial(Predicate, "lack")
+_do: Final = partial(Predicate, "do")
+_cannot: Final = partial(Predicate, "cannot")
+
+_LACK_LABELS: Final = _do("not have the labels that it requires")
 
 
 def phrase(group: NodeGroup, evidence: Evidence) -> str:
     """Return why the group's nodes reject the pod, such as "are cordoned" or "is cordoned"."""
-    return _agreeing(_plural_phrase(group, evidence), group.nodes)
+    return predicate(group, evidence).about(group.nodes)
 
 
-def _agreeing(plural: str, nodes: Sequence[str]) -> str:
-    verb, _, rest = plural.partition(" ")
-    return f"{_SINGULAR.get(verb, verb) if len(nodes) == 1 else verb} {rest}"
-
-
-def _plural_phrase(group: NodeGroup, evidence: Evidence) -> str:
+def predicate(group: NodeGroup, evidence: Evidence) -> Predicate:
+    """Return why the group's nodes reject the pod, for any number of nodes."""
     if group.stage is Stage.RESERVED:
-        return "are in the control plane and cordoned"
+        return _are("in the control plane and cordoned")
     describe = next(_PHRASES[kind] for kind in type(group.cause).__mro__ if kind in _PHRASES)
     return describe(group.cause, group, evidence)
 
@@ -225,9 +245,10 @@ def obstacle(groups: Sequence[NodeGroup], evidence: Evidence) -> str:
     if group.stage is Stage.TAINTS:
         return f"{has} a taint that it does not tolerate"
     if isinstance(cause, placement.NodeAffinityMismatch):
-        return f"{agree(len(group.nodes), 'does', 'do')} not have the labels that it requires"
-    words = phrase(group, evidence)
-    return words if len(words.split()) <= _MAX_OBSTACLE_WORDS and ":" not in words else ""
+        return _LACK_LABELS.about(group.nodes)
+    found = predicate(group, evidence)
+    words = found.about(group.nodes)
+    return "" if found.has_colon or len(words.split()) > _MAX_OBSTACLE_WORDS else words
 
 
 def name_or_count(nodes: Sequence[str]) -> str:
@@ -256,9 +277,9 @@ def node_sentences(group: NodeGroup, evidence: Evidence, subject: str = "") -> t
     sentence, `subject` replaces the node names if given. For a single node, a second sentence names
     the workload that uses the most.
     """
-    short = {n: c for n, c in group.causes.items() if isinstance(c, room.InsufficientResource)}
-    if not short or group.stage is Stage.HARDWARE:
+    if not group.lacks_amount:
         return (group_sentence(group, evidence),)
+    short = {n: c for n, c in group.causes.items() if isinstance(c, room.InsufficientResource)}
     node, cause = min(short.items(), key=lambda item: item[1].short_by())
     closest = ClosestNode.of(node, cause.resource, evidence)
     unit, free = closest.unit, max(0, cause.allocatable - cause.used)
@@ -280,50 +301,56 @@ def node_sentences(group: NodeGroup, evidence: Evidence, subject: str = "") -> t
 
 def requirement_words(requirement: placement.FailedRequirement) -> str:
     """Return a rule for a node label as people write it, such as "disk=ssd" or "cores > 8"."""
-    if requirement.operator == "In" and requirement.values:
+    is_in = requirement.operator == "In"
+    if requirement.operator == "Exists" or (is_in and requirement.values == ("",)):
+        return requirement.key
+    if is_in and requirement.values:
         values = [value or '""' for value in requirement.values]
-        return f"{requirement.key}={few_names(values, 'or')}".removesuffix('=""')
-    return requirement.describe_requirement().removesuffix(" exists")
+        return f"{requirement.key}={few_names(values, 'or')}"
+    return requirement.describe_requirement()
 
 
-def _taint(cause: placement.UntoleratedTaint, group: NodeGroup, evidence: Evidence) -> str:
+def _taint(cause: placement.UntoleratedTaint, group: NodeGroup, evidence: Evidence) -> Predicate:
     if is_cordon_taint(cause):
-        return "are cordoned"
+        return _are("cordoned")
     if cause.key in TROUBLES:
-        return f"are {TROUBLES[cause.key].words}"
+        return _are(TROUBLES[cause.key].words)
     if cause.key in LEAVING:
-        return "are about to be removed"
+        return _are("about to be removed")
     if cause.key in CONTROL_PLANE:
-        return "have the control-plane taint"
+        return _have("the control-plane taint")
     if is_startup_taint(cause.key):
-        return f"have the startup taint {cause.key}"
+        return _have(f"the startup taint {cause.key}")
     if any(
         other is not cause and other.subject() != cause.subject() for other in group.causes.values()
     ):
-        return f"have a taint with the key {cause.key}"
-    return f"have the taint {Taint(cause.key, cause.value, cause.effect)}"
+        return _have(f"a taint with the key {cause.key}")
+    return _have(f"the taint {Taint(cause.key, cause.value, cause.effect)}", has_colon=True)
 
 
-def _labels(cause: placement.NodeAffinityMismatch, group: NodeGroup, evidence: Evidence) -> str:
+def _labels(
+    cause: placement.NodeAffinityMismatch, group: NodeGroup, evidence: Evidence
+) -> Predicate:
     if not cause.failed:
-        return "do not match its node affinity"
+        return _do("not match its node affinity")
     first = cause.failed[0]
     if first.operator == "DoesNotExist":
-        return f"have the label {first.key}, which the pod avoids"
+        return _have(f"the label {first.key}, which the pod avoids")
     if first.operator == "NotIn":
-        return f"have {first.key}={few_names(first.values, 'or')}, which the pod avoids"
+        return _have(f"{first.key}={few_names(first.values, 'or')}, which the pod avoids")
     if first.operator not in ("In", "Exists"):
-        return f"do not meet its rule {requirement_words(first)}"
+        return _do(f"not meet its rule {requirement_words(first)}")
     found = {evidence.cluster.nodes[node].labels.get(first.key) for node in group.nodes}
     if len(found) == 1 and first.found and all(first.values):
-        return f"have {first.key}={first.found}, and the pod needs {few_names(first.values, 'or')}"
-    return f"lack the label {requirement_words(first)}"
+        needed = few_names(first.values, "or")
+        return _have(f"{first.key}={first.found}, and the pod needs {needed}")
+    return _lack(f"the label {requirement_words(first)}")
 
 
-def _in_domain(topology_key: str, pod: str) -> str:
+def _in_domain(topology_key: str, pod: str) -> Predicate:
     """Say where nodes are relative to a pod, as in "are in a zone with web-1"."""
     word = domain_word(topology_key)
-    return f"have {pod}" if word == "node" else f"are in a {word} with {pod}"
+    return _have(pod) if word == "node" else _are(f"in a {word} with {pod}")
 
 
 def _domains(topology_key: str) -> str:
@@ -332,71 +359,73 @@ def _domains(topology_key: str) -> str:
     return word if word == topology_key else f"{word}s"
 
 
-def _avoided(cause: neighbours.PodToBeApartFrom, group: NodeGroup, evidence: Evidence) -> str:
+def _avoided(cause: neighbours.PodToBeApartFrom, group: NodeGroup, evidence: Evidence) -> Predicate:
     same = all(getattr(each, "pod", "") == cause.pod for each in group.causes.values())
     pod = f"pod {evidence.name(cause.pod)}, which" if same else "a pod that"
     return _in_domain(cause.topology_key, f"{pod} its anti-affinity avoids")
 
 
-def _resource(cause: room.InsufficientResource, group: NodeGroup, evidence: Evidence) -> str:
-    noun = evidence.unit(cause.resource).noun
+def _resource(cause: room.InsufficientResource, group: NodeGroup, evidence: Evidence) -> Predicate:
+    unit = evidence.unit(cause.resource)
     if group.stage is Stage.HARDWARE:
-        return f"have no {cause.resource}"
+        return _have(f"no {cause.resource}")
     causes = (each for each in group.causes.values() if isinstance(each, room.InsufficientResource))
     free = "" if all(each.requested > each.allocatable for each in causes) else " free"
-    return f"have too {'few' if noun == 'GPUs' else 'little'}{free} {noun}"
+    return _have(f"too {'few' if unit.is_gpu else 'little'}{free} {unit.noun}")
 
 
-def _other(cause: Cause, group: NodeGroup, evidence: Evidence) -> str:
-    verb = "could not be checked" if group.stage is Stage.UNKNOWN else "cannot take it"
-    return f"{verb}: {cause.subject().removeprefix('not checked: ')}"
+def _other(cause: Cause, group: NodeGroup, evidence: Evidence) -> Predicate:
+    why = cause.describe_lack() if isinstance(cause, SnapshotLacks) else cause.subject()
+    if group.stage is Stage.UNKNOWN:
+        return Predicate("could", f"not be checked: {why}", has_colon=True)
+    return _cannot(f"take it: {why}", has_colon=True)
 
 
-def _reach(cause: claims.ClaimCause, group: NodeGroup, evidence: Evidence) -> str:
-    return f"cannot reach the volume of claim {evidence.name(cause.claim)}"
+def _reach(cause: claims.ClaimCause, group: NodeGroup, evidence: Evidence) -> Predicate:
+    return _cannot(f"reach the volume of claim {evidence.name(cause.claim)}")
 
 
-def _storage(cause: claims.StorageExhausted, group: NodeGroup, evidence: Evidence) -> str:
+def _storage(cause: claims.StorageExhausted, group: NodeGroup, evidence: Evidence) -> Predicate:
     published = any(getattr(each, "capacities", 0) for each in group.causes.values())
     amount = "too little free" if published else "no published"
-    return f"have {amount} storage of class {cause.storage_class}"
+    return _have(f"{amount} storage of class {cause.storage_class}")
 
 
-_PHRASES: Final[Mapping[type[Cause], Callable[[Any, NodeGroup, Evidence], str]]] = {
+_PHRASES: Final[Mapping[type[Cause], Callable[[Any, NodeGroup, Evidence], Predicate]]] = {
     # Labels, taints and the state of nodes
-    placement.NodesNotSatisfying: lambda *_: "are excluded, as it is tied to another node",
+    placement.NodesNotSatisfying: lambda *_: _are("excluded, as it is tied to another node"),
     placement.NodeAffinityMismatch: _labels,
-    placement.EnforcedAffinityMismatch: lambda *_: "do not match the scheduler's addedAffinity",
-    placement.FeatureNotDeclared: lambda cause, *_: (
-        f"lack the kubelet feature {few_names(cause.features)}"
+    placement.EnforcedAffinityMismatch: lambda *_: _do("not match the scheduler's addedAffinity"),
+    placement.FeatureNotDeclared: lambda cause, *_: _lack(
+        f"the kubelet feature {few_names(cause.features)}"
     ),
     placement.UntoleratedTaint: _taint,
-    placement.NodeCordoned: lambda *_: "are cordoned",
+    placement.NodeCordoned: lambda *_: _are("cordoned"),
     # Volumes
     claims.VolumeOutOfReach: _reach,
     claims.VolumeInOtherZone: _reach,
-    claims.NoVolumeToBind: lambda cause, _, evidence: (
-        f"have no volume for claim {evidence.name(cause.claim)}"
+    claims.NoVolumeToBind: lambda cause, _, evidence: _have(
+        f"no volume for claim {evidence.name(cause.claim)}"
     ),
-    claims.ProvisionedElsewhere: lambda cause, _, evidence: (
-        f"are not the node chosen for claim {evidence.name(cause.claim)}"
+    claims.ProvisionedElsewhere: lambda cause, _, evidence: _are(
+        f"not the node chosen for claim {evidence.name(cause.claim)}"
     ),
-    claims.TopologyNotAllowed: lambda cause, *_: (
-        f"are outside the allowedTopologies of class {cause.storage_class}"
+    claims.TopologyNotAllowed: lambda cause, *_: _are(
+        f"outside the allowedTopologies of class {cause.storage_class}"
     ),
     claims.StorageExhausted: _storage,
-    room.VolumeLimitReached: lambda cause, *_: f"are at the volume limit of {cause.driver}",
-    room.DriverNotInstalled: lambda cause, *_: f"lack the driver {few_names(cause.drivers)}",
-    room.ClaimInUse: lambda cause, _, evidence: (
-        f"cannot get claim {evidence.name(cause.claim)}, which another pod uses"
+    room.VolumeLimitReached: lambda cause, *_: _are(f"at the volume limit of {cause.driver}"),
+    room.DriverNotInstalled: lambda cause, *_: _lack(f"the driver {few_names(cause.drivers)}"),
+    room.ClaimInUse: lambda cause, _, evidence: _cannot(
+        f"get claim {evidence.name(cause.claim)}, which another pod uses"
     ),
-    room.DiskInUse: lambda cause, *_: f"have {cause.disk} in use",
+    room.DiskInUse: lambda cause, *_: _have(f"{cause.disk} in use"),
     # Other pods
-    neighbours.SpreadLabelMissing: lambda cause, *_: (
-        f"lack the label {cause.topology_key} for its spread rule"
+    neighbours.SpreadLabelMissing: lambda cause, *_: _lack(
+        f"the label {cause.topology_key} for its spread rule"
     ),
-    neighbours.AffinityLabelMissing: lambda cause, *_: (
-        f"lack the label {cause.topology_key} for its pod affinity"
+    neighbours.AffinityLabelMissing: lambda cause, *_: _lack(
+        f"the label {cause.topology_key} for its pod affinity"
     ),
     neighbours.NoPodToBeNear: lambda cause, *_: _in_domain(
         cause.topology_key, "no pod that its affinity requires"
@@ -405,35 +434,36 @@ _PHRASES: Final[Mapping[type[Cause], Callable[[Any, NodeGroup, Evidence], str]]]
     neighbours.RepelledByPod: lambda cause, *_: _in_domain(
         cause.topology_key, "a pod whose anti-affinity repels it"
     ),
-    neighbours.SkewTooLarge: lambda cause, *_: (
-        f"would make the spread over {_domains(cause.topology_key)} too uneven"
+    neighbours.SkewTooLarge: lambda cause, *_: Predicate(
+        "would", f"make the spread over {_domains(cause.topology_key)} too uneven"
     ),
-    room.HostPortTaken: lambda cause, *_: f"have host port {cause.port} in use",
+    room.HostPortTaken: lambda cause, *_: _have(f"host port {cause.port} in use"),
     # kube-scheduler 1.11
-    legacy.UnhealthyNode: lambda cause, *_: f"have the condition {cause.condition}={cause.status}",
-    legacy.LabelNotAsInPolicy: lambda cause, *_: (
-        f"{'lack' if cause.required else 'have'} the label {cause.label}, against the policy"
+    legacy.UnhealthyNode: lambda cause, *_: _have(
+        f"the condition {cause.condition}={cause.status}"
     ),
-    legacy.ServiceElsewhere: lambda cause, *_: (
-        f"lack {few_names(['='.join(label) for label in cause.labels])}, "
-        "which its Service is tied to"
+    legacy.LabelNotAsInPolicy: lambda cause, *_: Predicate(
+        "lack" if cause.required else "have", f"the label {cause.label}, against the policy"
+    ),
+    legacy.ServiceElsewhere: lambda cause, *_: _lack(
+        f"{few_names(['='.join(label) for label in cause.labels])}, which its Service is tied to"
     ),
     # Devices
-    devices.TooFewDevices: lambda _, group, __: (
-        "have no suitable devices" if group.stage is Stage.HARDWARE else "have too few free devices"
+    devices.TooFewDevices: lambda _, group, __: _have(
+        "no suitable devices" if group.stage is Stage.HARDWARE else "too few free devices"
     ),
-    devices.SearchTooLong: lambda *_: "have devices that take too long to search",
-    devices.DevicesElsewhere: lambda cause, _, evidence: (
-        f"cannot reach the devices of claim {evidence.name(cause.claim)}"
+    devices.SearchTooLong: lambda *_: _have("devices that take too long to search"),
+    devices.DevicesElsewhere: lambda cause, _, evidence: _cannot(
+        f"reach the devices of claim {evidence.name(cause.claim)}"
         + (f", shared with {evidence.name(cause.pods[0])}" if cause.pods else "")
     ),
-    devices.DeviceClaimCause: lambda cause, _, evidence: (
-        f"cannot use claim {evidence.name(cause.claim)}"
+    devices.DeviceClaimCause: lambda cause, _, evidence: _cannot(
+        f"use claim {evidence.name(cause.claim)}"
     ),
-    devices.ResourceNotOffered: lambda cause, *_: f"do not offer {cause.resource}",
+    devices.ResourceNotOffered: lambda cause, *_: _do(f"not offer {cause.resource}"),
     # Capacity
     room.InsufficientResource: _resource,
-    room.TooManyPods: lambda *_: "have no free pod slot",
+    room.TooManyPods: lambda *_: _have("no free pod slot"),
     Cause: _other,
 }
-"""For each type of cause, the function that words it in the plural, as in "are cordoned"."""
+"""For each type of cause, the function that says what is wrong with the nodes."""

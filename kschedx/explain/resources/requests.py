@@ -46,6 +46,12 @@ class RequestPart(Record):
     amount: int
     """The requested amount, rounded up: cpu in millicores, other resources in whole units."""
 
+    @property
+    def container(self) -> str:
+        """The kind and name of the part's container, such as "sidecar proxy"."""
+        kind = "init container" if self.kind is PartKind.INIT_CONTAINER else self.kind.value
+        return f"{kind} {self.name}"
+
 
 class ResourceRequest(Record):
     """A pod's total request for one resource, and the parts that it consists of."""
@@ -86,7 +92,7 @@ class ResourceRequest(Record):
                 runtime = f" of RuntimeClass {part.name}" if part.name else ""
                 return f"{amount} overhead{runtime}"
             case _:
-                return f"{amount} {part.kind.value.replace('-', ' ')} {part.name}"
+                return f"{amount} {part.container}"
 
 
 def resource_requests(pod: PodView) -> tuple[ResourceRequest, ...]:

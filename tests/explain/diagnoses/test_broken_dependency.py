@@ -161,7 +161,7 @@ def test_attaching_and_provisioning_name_the_stopped_controller(attaches: bool) 
         "actor-broken",
         "wants-no-pods",
     ]
-    assert "If so, scale Deployment default/ebs-csi-controller up" in fixes[0]
+    assert "If so: Scale Deployment default/ebs-csi-controller up" in fixes[0]
 
 
 @pytest.mark.parametrize(("on", "holds"), [("n1", True), ("", False)])

@@ -227,20 +227,21 @@ class ResourceUsedUp(LacksRoom):
 
     def _model(self, evidence: Evidence) -> str:
         """Return words such as " of model T4", if all of the nodes have that one model of GPU."""
+        if evidence.scope_has_label_value or not evidence.unit(self.resource).is_gpu:
+            return ""
         nodes = [evidence.cluster.nodes[name] for name in shortage_of(evidence).nodes]
-        for key in GPU_MODEL_LABELS if self.resource.endswith("/gpu") else ():
+        for key in GPU_MODEL_LABELS:
             model, *others = {node.labels.get(key) for node in nodes}
             if model and not others:
                 return f" of model {model}"
         return ""
 
     def lack(self, evidence: Evidence) -> str:
-        model = "" if "=" in evidence.scope else self._model(evidence)
-        lack = f"{self._free(evidence)}{model}"
+        lack = f"{self._free(evidence)}{self._model(evidence)}"
         return about_nodes(evidence, f"has {lack}", f"have {lack}")
 
     def shared_reason(self, evidence: Evidence) -> str:
-        model = "" if "=" in evidence.scope else self._model(evidence)
+        model = self._model(evidence)
         return f"the nodes{'' if model else evidence.scope} have {self._free(evidence)}{model}"
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:

@@ -57,7 +57,7 @@ def too_little(shortage: Shortage, evidence: Evidence) -> str:
         return "no free pod slot"
     names = shortage.common or shortage.resources
     nouns = ["pod slots" if name == PODS else evidence.unit(name).noun for name in names]
-    few = "few" if all(noun in ("GPUs", "pod slots") for noun in nouns) else "little"
+    few = "few" if all(name == PODS or evidence.unit(name).is_gpu for name in names) else "little"
     return f"too {few} free {few_names(nouns, 'and' if shortage.common else 'or')}"
 
 
@@ -167,7 +167,7 @@ def _describe_part(part: RequestPart, unit: Unit) -> str:
     amount = unit.number(part.amount, needed=True)
     if part.kind is PartKind.OVERHEAD:
         return f"{amount} overhead{f' of RuntimeClass {part.name}' if part.name else ''}"
-    return f"{amount} for {part.kind.value.replace('-', ' ')} {part.name}"
+    return f"{amount} for {part.container}"
 
 
 def tell_holder(shortage: Shortage, evidence: Evidence) -> Iterator[str]:

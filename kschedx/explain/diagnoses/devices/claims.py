@@ -5,12 +5,12 @@ from typing import Final, Self
 
 from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate
 from kschedx.api.similar import closest_names
-from kschedx.api.words import agree, few_names
+from kschedx.api.words import agree, as_sentence, few_names
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.engine.causes import devices
 from kschedx.explain.diagnoses.common_steps import advise_waiting, edit_step, events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
-from kschedx.explain.diagnoses.scheduler.sentences import early_causes, if_tried, is_short, plain
+from kschedx.explain.diagnoses.scheduler.sentences import early_causes, if_tried, is_short
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import (
     NOTHING_HELPS,
@@ -284,7 +284,7 @@ class DeviceClaimUnusable(Diagnosis):
     def _sentence(self, evidence: Evidence) -> str:
         cause = _cause(evidence)
         assert cause is not None
-        return cause.sentence().replace(self.claim, evidence.name(self.claim))
+        return cause.describe(f"ResourceClaim {evidence.name(self.claim)}")
 
     def reason(self, evidence: Evidence) -> str:
         text = self._sentence(evidence)
@@ -294,7 +294,7 @@ class DeviceClaimUnusable(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if not is_short(text := self._sentence(evidence)):
-            yield plain(text)
+            yield as_sentence(text)
         yield "The pod gets no node without the devices of that claim."
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:

@@ -317,11 +317,9 @@ class DevicesInUse(Diagnosis):
 
 def _holders(shortage: DeviceShortage, evidence: Evidence) -> Iterator[str]:
     for obstacle in shortage.obstacles:
-        if not isinstance(obstacle, InUse):
-            yield from (
-                f"claim {evidence.name(c.removeprefix('claim '))}" for c in obstacle.holders()
-            )
-        elif not obstacle.pods:
+        if isinstance(obstacle, CapacityShort | CounterShort):
+            yield from (f"claim {evidence.name(claim)}" for claim in obstacle.claims)
+        elif isinstance(obstacle, InUse) and not obstacle.pods:
             yield f"the unused claim {evidence.name(obstacle.claim)}"
         else:
             for key in obstacle.holders():

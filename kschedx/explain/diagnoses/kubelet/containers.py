@@ -101,7 +101,7 @@ class ImageNotPulled(PlacedDiagnosis):
             evidence.snapshot, evidence.pod, "FailedToRetrieveImagePullSecret"
         ):
             phrase = event.phrase(Meaning.MISSING_SECRET)
-            yield Need(NeedKind.OBJECT, f"Secret {''.join(phrase.names) if phrase else ''}")
+            yield Need.of_object("Secret", "".join(phrase.names) if phrase else "")
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield advice_step(PULL_ADVICE, evidence)
@@ -163,7 +163,7 @@ class WrongPlatform(PlacedDiagnosis):
             version = "the version of " if _selects(evidence.pod, _OS) else ""
             return f"its image does not exist for {version}Windows, which the node runs"
         platform = "/".join(filter(None, (self.os, self.architecture)))
-        return f"its image does not exist for the node's platform {platform}".rstrip()
+        return f"its image does not exist for the node's platform{platform and f' {platform}'}"
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
         yield report_sentence(evidence)
@@ -253,8 +253,8 @@ class MissingConfiguration(PlacedDiagnosis):
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if "/" not in self.name:
-            name = f"key {self.key}" if self.lacks_key else f"{self.kind} {self.name}"
-            yield Need(NeedKind.OBJECT, name)
+            missing = ("key", self.key) if self.lacks_key else (self.kind, self.name)
+            yield Need.of_object(*missing)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         what = f"{self.kind} {self.name}" if self.name else f"the {self.kind}"

@@ -277,7 +277,7 @@ class NoLongerFits(Diagnosis):
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
         drift = evidence.placement.drift if evidence.placement is not None else ()
         for number, cause in enumerate(drift[:_MAX_CAUSES]):
-            text = cause.message if is_short(cause.message) else cause.subject
+            text = cause.message if is_short(cause.message, cause.clause_count) else cause.subject
             yield f"The node would {'also ' if number else ''}reject it: {text}."
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:

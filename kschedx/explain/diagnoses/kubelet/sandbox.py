@@ -206,7 +206,8 @@ class SandboxNotCreated(PlacedDiagnosis):
         # Only a network plugin's "unauthorized" is about its token.
         is_token = event.phrase(Meaning.NETWORK_FAILED) and "unauthorized" in event.text.lower()
         advice = {k: text for k, text in SANDBOX_ADVICE.items() if is_token or k != Meaning.DENIED}
-        yield advice_step(advice, evidence, f"the network plugin {_plugin(event)}".rstrip())
+        name = _plugin(event)
+        yield advice_step(advice, evidence, f"the network plugin{name and f' {name}'}")
 
 
 _OF_NETWORK: Final = (Meaning.NETWORK_FAILED, Meaning.NETWORK_NOT_READY)

@@ -25,6 +25,7 @@ from kschedx.explain.diagnoses.neighbours.scope import (
     on_all_available,
     owners,
     pods_named,
+    selector_of,
     with_labels,
 )
 from kschedx.explain.diagnoses.nodes.labels import correction_of, unmet_labels
@@ -75,10 +76,8 @@ class PartnerPending(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         word = domain_noun(self.topology_key)
-        yield (
-            f"Its pod affinity requires the {word} of a pod {with_labels(self.selector)}, "
-            "and none has a node yet."
-        )
+        labels = _with_labels(self.selector, evidence)
+        yield f"Its pod affinity requires the {word} of a pod {labels}, and none has a node yet."
         if self.mutual:
             yield (
                 f"{evidence.name(self.partners[0])} must in turn run next to a pod like this one, "
@@ -139,7 +138,7 @@ class NoPartner(Diagnosis):
         none = "there is none" if evidence.snapshot.complete else "the snapshot has none"
         if _in_other_namespace(evidence):
             none = "looks in another namespace than that pod's"
-        return f"it must run next to a pod {with_labels(self.selector)}, and {none}"
+        return f"it must run next to a pod {_with_labels(self.selector, evidence)}, and {none}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         word = domain_noun(self.topology_key)
@@ -164,6 +163,10 @@ class NoPartner(Diagnosis):
         if not _misspelling(evidence):
             action = "Start the workload that it must run next to, or correct the rule."
             yield ManualStep(action, approach=Approach.JOIN)
+
+
+def _with_labels(selector: str, evidence: Evidence) -> str:
+    return with_labels(selector_of(selector, evidence.attempt.pod))
 
 
 def unmatched_affinity(evidence: Evidence) -> NoPodToBeNear | None:
@@ -277,7 +280,7 @@ class PartnerMisplaced(Diagnosis):
             yield f"It must run next to pod {evidence.name(pods[0].key)}, which is there{deleted}."
         else:
             yield (
-                f"It must run next to a pod {with_labels(self.selector)}, "
+                f"It must run next to a pod {_with_labels(self.selector, evidence)}, "
                 f"and all {len(pods)} are there."
             )
         yield node_sentences(groups_of(self.nodes, evidence)[-1], evidence)[0]

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Self
 
+from kschedx.api.selectors import Selector
 from kschedx.api.words import agree, few_names, format_count, noun_and_names
 from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL
 from kschedx.cluster.ownership import is_one_per_node
@@ -16,6 +17,7 @@ from kschedx.explain.diagnoses.neighbours.scope import (
     avoided,
     domain_noun,
     every,
+    is_bare,
     is_sibling,
     matches,
     node_of,
@@ -23,6 +25,7 @@ from kschedx.explain.diagnoses.neighbours.scope import (
     owners,
     placed,
     pods_named,
+    selector_of,
     with_labels,
 )
 from kschedx.explain.evidence import Evidence
@@ -51,7 +54,7 @@ class MoreReplicasThanDomains(Diagnosis):
         pods = pods_named((cause.pod for cause in causes), evidence)
         if len(keys) != 1 or not all(is_sibling(pod, evidence) for pod in pods):
             return None
-        if any(cause.selector.startswith(ROLLOUT_HASH_LABEL) for cause in causes):
+        if any(_avoids_revision(text, evidence) for text in {cause.selector for cause in causes}):
             return None  # that term avoids another revision, and allows many replicas per node
         return cls(keys.pop(), tuple(pod.key for pod in pods))
 
@@ -92,6 +95,13 @@ class MoreReplicasThanDomains(Diagnosis):
         )
 
 
+def _avoids_revision(text: str, evidence: Evidence) -> bool:
+    """Return whether the selector is the one that an Argo Rollout adds against its stable pods."""
+    selector = selector_of(text, evidence.attempt.pod)
+    keys = [*sorted(dict(selector.exact)), *(rule.key for rule in selector.requirements or ())]
+    return keys[:1] == [ROLLOUT_HASH_LABEL]
+
+
 class KeptApart(Diagnosis):
     """The pod's anti-affinity matches other pods, and so excludes every node that it may use.
 
@@ -127,13 +137,17 @@ class KeptApart(Diagnosis):
     def _too_wide(self, evidence: Evidence) -> bool:
         """Return whether the selector matches one other workload besides the pod's own replicas."""
         owned = evidence.pod.metadata.controller is not None
-        others = [name for name in self.workloads if not name.startswith("pod ")]
-        return self.matches_itself and owned and len(others) == 1
+        pods = pods_named(self.pods, evidence)
+        others = [pod for pod in pods if not (is_sibling(pod, evidence) or is_bare(pod, evidence))]
+        return self.matches_itself and owned and len(owners(others, evidence)) == 1
+
+    def _avoided(self, evidence: Evidence) -> str:
+        return avoided(selector_of(self.selector, evidence.attempt.pod))
 
     def reason(self, evidence: Evidence) -> str:
         if evidence.funnel.causes(RepelledByPod, evidence.funnel.left):
             return f"its own anti-affinity or that of other pods excludes {every(evidence)}"
-        if self.selector.startswith(ROLLOUT_HASH_LABEL):
+        if _avoids_revision(self.selector, evidence):
             return f"its antiAffinity avoids the stable pods, and {every(evidence)} has one"
         if self._too_wide(evidence):
             return (
@@ -144,12 +158,12 @@ class KeptApart(Diagnosis):
         if len({(cause.topology_key, cause.selector) for cause in causes}) > 1:
             return f"its anti-affinity rules together exclude {every(evidence)}"
         return (
-            f"its anti-affinity to {avoided(self.selector)} excludes "
+            f"its anti-affinity to {self._avoided(evidence)} excludes "
             f"{every(evidence, self.topology_key)}"
         )
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"its anti-affinity to {avoided(self.selector)} leaves it no node"
+        return f"its anti-affinity to {self._avoided(evidence)} leaves it no node"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         word, pods = domain_noun(self.topology_key), pods_named(self.pods, evidence)
@@ -194,6 +208,9 @@ class Repelled(Diagnosis):
         pods = tuple(dict.fromkeys(cause.pod for cause in causes))
         return cls(causes[0].topology_key, causes[0].selector, pods)
 
+    def _selector(self, evidence: Evidence) -> Selector:
+        return selector_of(self.selector, evidence.cluster.find(self.pods[0]))
+
     def reason(self, evidence: Evidence) -> str:
         pods = pods_named(self.pods, evidence)
         names = owners(pods, evidence)
@@ -203,14 +220,15 @@ class Repelled(Diagnosis):
         return f"the anti-affinity of {whose} keeps it off {every(evidence)}"
 
     def shared_reason(self, evidence: Evidence) -> str:
-        return f"running pods have an anti-affinity to {avoided(self.selector)}"
+        return f"running pods have an anti-affinity to {avoided(self._selector(evidence))}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         pods, word = pods_named(self.pods, evidence), domain_noun(self.topology_key)
         forbid = agree(len(pods), "allows", "allow")
         their = agree(len(pods), "its", "their")
         where = f"{'on' if word == 'node' else 'in'} {their} {word}"
-        yield f"{placed(pods, evidence)} {forbid} no pod {with_labels(self.selector)} {where}."
+        labels = with_labels(self._selector(evidence))
+        yield f"{placed(pods, evidence)} {forbid} no pod {labels} {where}."
         if all(is_sibling(pod, evidence) for pod in pods):
             yield "Running pods keep that rule, even if their workload's template no longer has it."
         elif any(pod.namespace != evidence.pod.namespace for pod in pods):
@@ -245,7 +263,7 @@ def _other_namespace(pod: PodView, cause: RepelledByPod, cluster: ClusterView) -
             scope = f"namespaces that match {selector}"
             if pod.namespace in term.namespaces:
                 scope = f"namespace {pod.namespace}"
-            elif selector == "everything":
+            elif term.namespace_selector.empty:
                 scope = "all namespaces (namespaceSelector {})"
             yield remark(
                 "repels-across-namespaces",
@@ -310,7 +328,12 @@ class HostPortInUse(Diagnosis):
 
     def shared_reason(self, evidence: Evidence) -> str:
         who = self._holder(evidence) if len(self.workloads) == 1 else "other pods"
-        if is_one_per_node(evidence.pod) and who.startswith("pod "):
+        is_one_pod = (
+            len(self.workloads) == 1
+            and not self._service(evidence)
+            and all(is_bare(pod, evidence) for pod in pods_named(self.holders, evidence))
+        )
+        if is_one_per_node(evidence.pod) and is_one_pod:
             who = "another pod"  # static pods have another name on each node
         return (
             f"needs {self._port}, "
@@ -324,9 +347,8 @@ class HostPortInUse(Diagnosis):
                 f"{self.workloads[0]} can run only one pod per node, because each needs that port."
             )
         else:
-            port = cause.subject().removesuffix(" in use")
             yield (
-                f"Only one pod per node can have {port}, "
+                f"Only one pod per node can have {cause.describe_port()}, "
                 f"and on {node} that is pod {evidence.name(cause.holder)}."
             )
         if service := service_of(evidence.pod):

@@ -1,13 +1,13 @@
 """Helpers for the diagnoses about pod affinity, anti-affinity, topology spread and host ports."""
 
-import re
 from collections.abc import Iterable, Sequence
-from typing import TypeVar
+from typing import Final, TypeVar
 
 from kschedx.api.pod import Pod
+from kschedx.api.selectors import DOES_NOT_EXIST, EXISTS, NOTHING, Selector
 from kschedx.api.words import agree, few_names
 from kschedx.cluster.affinity import AffinityTerm
-from kschedx.cluster.names import domain_word
+from kschedx.cluster.names import BARE_POD, domain_word, workload_kind_and_name
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -97,6 +97,11 @@ def is_sibling(other: Pod, evidence: Evidence) -> bool:
     return (ours.kind, ours.name) == (theirs.kind, theirs.name)
 
 
+def is_bare(pod: Pod, evidence: Evidence) -> bool:
+    """Return whether a pod belongs to no workload, as a static pod does."""
+    return workload_kind_and_name(pod, evidence.snapshot)[0] == BARE_POD
+
+
 def owners(pods: Sequence[Pod], evidence: Evidence) -> list[str]:
     """Return the distinct workloads of these pods, such as "Deployment web" or "pod NAME"."""
     return list(dict.fromkeys(map(evidence.workload_of, pods)))
@@ -117,16 +122,31 @@ def matches(term: AffinityTerm, pod: PodView, cluster: ClusterView) -> bool:
     return term.matches(pod.namespace, pod.labels, cluster.namespace_labels(pod.namespace))
 
 
-def with_labels(selector: str) -> str:
+def selector_of(text: str, pod: PodView | None) -> Selector:
+    """Return the selector of the pod's required term that a cause shows as `text`."""
+    terms = (*pod.affinity.required, *pod.affinity.required_anti) if pod is not None else ()
+    return next((term.selector for term in terms if str(term.selector) == text), NOTHING)
+
+
+_PRESENCE: Final = {EXISTS: "the label", DOES_NOT_EXIST: "no label"}
+
+
+def with_labels(selector: Selector) -> str:
     """Describe the labels that a selector asks for, in plain words."""
-    if selector == "everything":
+    if selector.empty:
         return "with any labels"
-    words = re.sub(r"(\S+) exists", r"the label \1", selector)
-    words = re.sub(r"(\S+) does not exist", r"no label \1", words)
-    return re.sub(r"^with no label (\S+)$", r"without the label \1", f"with {words}")
+    rules = selector.requirements or ()
+    if not selector.exact and [rule.operator for rule in rules] == [DOES_NOT_EXIST]:
+        return f"without the label {rules[0].key}"
+    parts = [f"{key}={value}" for key, value in sorted(selector.exact)]
+    for rule in rules:
+        words = _PRESENCE.get(rule.operator)
+        parts.append(f"{words} {rule.key}" if words else str(rule))
+    return f"with {', '.join(parts) or selector}"
 
 
-def avoided(selector: str) -> str:
+def avoided(selector: Selector) -> str:
     """Describe the pods that an anti-affinity's label selector matches."""
-    words = with_labels(selector)
-    return selector if words == f"with {selector}" else f"pods {words}"
+    if selector.empty or any(rule.operator in _PRESENCE for rule in selector.requirements or ()):
+        return f"pods {with_labels(selector)}"
+    return str(selector)

@@ -28,7 +28,7 @@ from kschedx.explain.diagnoses.neighbours.scope import (
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.explain.rejections.funnel import NodeGroup, Stage
-from kschedx.explain.rejections.funnel_rows import node_sentences, phrase
+from kschedx.explain.rejections.funnel_rows import node_sentences, predicate
 from kschedx.explain.remark import Causes, Remark, remark
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach, Edits
@@ -399,9 +399,9 @@ def _state(groups: Sequence[NodeGroup], count: int, evidence: Evidence) -> str:
     if stages == {Stage.VOLUMES}:
         return "cannot reach its volume"
     if stages == {Stage.STATE}:
-        state = phrase(groups[0], evidence).partition(" ")[2]
-        is_plain = len(groups) == 1 and phrase(groups[0], evidence).startswith(("is ", "are "))
-        return f"{are} {state if is_plain else 'unavailable'}"
+        state = predicate(groups[0], evidence)
+        is_plain = len(groups) == 1 and state.verb == "are"
+        return f"{are} {state.rest if is_plain else 'unavailable'}"
     return "cannot take it"
 
 

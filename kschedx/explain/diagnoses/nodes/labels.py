@@ -13,8 +13,9 @@ from kschedx.api.record import Record
 from kschedx.api.selectors import IN, NodeSelectorRequirement, Requirement, SelectorError, parse
 from kschedx.api.similar import closest_names, meant_name
 from kschedx.api.storage import PersistentVolume
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.api.words import agree, capitalized, few_names, join_names
 from kschedx.api.workloads.deployment import Deployment
+from kschedx.cluster.names import workload_kind_and_name
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import HOSTNAME, REGION, ZONE
@@ -299,7 +300,7 @@ class NoMatchingNode(Diagnosis):
                 yield f"{few_names(group.nodes)} {meets} the rule, but {phrase(group, evidence)}."
         if len(unmet) > 1:
             others = few_names(self.unmet[1:], "or")
-            yield f"{_no_node(unmet[1:], evidence).capitalize()} meets {others} either."
+            yield f"{capitalized(_no_node(unmet[1:], evidence))} meets {others} either."
         # No fix is replayed for a text, so nothing else would tell of an earlier filter's reason.
         if evidence.snapshot.unknown and not re.search(
             SELECTOR_REASON, quoted_reason(evidence.pod)
@@ -491,7 +492,7 @@ class NamedNodeMissing(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         if self.left_over:
-            kind, _, name = evidence.own_workload.partition(" ")
+            kind, name = workload_kind_and_name(evidence.pod, evidence.snapshot)
             yield f"{kind.partition('.')[0]} {name} made the pod for that node, which is gone."
             return
         how = f"by the label {HOSTNAME}" if self.by_label else "in its node affinity"

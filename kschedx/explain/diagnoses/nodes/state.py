@@ -139,9 +139,7 @@ class NodeStateDiagnosis(Diagnosis):
     def on_other_nodes(self, evidence: Evidence) -> Iterator[str]:
         """Yield a sentence on how little is free on the available nodes, if all are too full."""
         rest = other_groups(self.nodes, evidence)
-        if len(rest) == 1 and rest[0].stage is Stage.CAPACITY:
+        if len(rest) == 1 and rest[0].stage is Stage.CAPACITY and rest[0].lacks_amount:
             count = len(rest[0].nodes)
             listed = count > 1 and self.needs_funnel(evidence)
-            first = node_sentences(rest[0], evidence, f"The {count} others" if listed else "")[0]
-            if not first.endswith(f"{phrase(rest[0], evidence)}."):
-                yield first
+            yield node_sentences(rest[0], evidence, f"The {count} others" if listed else "")[0]

@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.words import all_nodes, as_sentence, few_names
+from kschedx.api.words import all_nodes, few_names
 from kschedx.cluster.events import events_of
 from kschedx.cluster.statements import Origin, Statement
 from kschedx.ecosystem.event_phrases import KARPENTER_COMPONENTS
@@ -29,14 +29,9 @@ def early_causes(evidence: Evidence) -> tuple[Cause, ...]:
     return verdict.causes if verdict is not None else ()
 
 
-def is_short(text: str) -> bool:
-    """Return whether the text can go into a headline: it has few words and no semicolon."""
-    return len(text.split()) <= _MAX_REASON_WORDS and ";" not in text
-
-
-def plain(text: str) -> str:
-    """Format the text as one sentence, replacing each semicolon with ", and"."""
-    return as_sentence(text.replace("; ", ", and "))
+def is_short(text: str, clause_count: int = 1) -> bool:
+    """Return whether the text can go into a headline: it is one clause, and has few words."""
+    return clause_count == 1 and len(text.split()) <= _MAX_REASON_WORDS
 
 
 def fitting_nodes(evidence: Evidence) -> str:

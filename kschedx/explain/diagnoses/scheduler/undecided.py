@@ -5,9 +5,9 @@ from typing import Final, Self
 
 from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate, ResourceSlice
 from kschedx.api.volcano import PodGroup, Queue
-from kschedx.api.words import agree, few_names, join_names, quoted
+from kschedx.api.words import agree, as_sentence, few_names, join_names, quoted
 from kschedx.cluster.statements import Sentence
-from kschedx.engine.causes.cause import NOT_CHECKED, Cause, SnapshotLacks
+from kschedx.engine.causes.cause import NOT_CHECKED, Cause, NotModelled, SnapshotLacks
 from kschedx.explain.diagnoses.common_steps import events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import (
@@ -15,7 +15,6 @@ from kschedx.explain.diagnoses.scheduler.sentences import (
     fitting_nodes,
     is_short,
     log_steps,
-    plain,
     tell_event,
     tell_recorded,
 )
@@ -84,7 +83,7 @@ class KindsNotRead(Diagnosis):
         return f"not checked, because the snapshot contains no {kinds} objects"
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
-        named = (cause.what for cause in _lacks(evidence) if cause.what.startswith(cause.kind))
+        named = (cause.what for cause in _lacks(evidence) if cause.is_named)
         needed = few_names(list(dict.fromkeys(named))) or "these objects"
         yield f"The answer depends on {needed}, which kschedx has not read."
         yield from tell_recorded("The scheduler", evidence)
@@ -152,7 +151,7 @@ class SchedulerError(Diagnosis):
         if not (cause := _first_clause(evidence)):
             yield f"The error is {quoted_error(self.error)}."
         elif not is_short(cause):
-            yield plain(cause)
+            yield as_sentence(cause)
         yield "After such an error the scheduler gives up, even if other nodes fit."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
@@ -168,7 +167,7 @@ def quoted_error(error: str) -> str:
 def _first_clause(evidence: Evidence) -> str:
     """Return the cause of the error without its details; empty if the cause is unknown."""
     cause = evidence.attempt.error_cause
-    return "" if cause is None else cause.sentence().partition("; ")[0]
+    return "" if cause is None else cause.clauses()[0]
 
 
 class RuleNotReplayed(Diagnosis):
@@ -190,8 +189,8 @@ class RuleNotReplayed(Diagnosis):
         if evidence.attempt.winners:
             return cls(evidence.attempt.may_reject)
         causes = (*early_causes(evidence), *evidence.causes.all(Cause))
-        unchecked = (cause.sentence() for cause in causes if cause.outcome is NOT_CHECKED)
-        rules = (text.removesuffix(" is not modelled") for text in unchecked)
+        unchecked = (cause for cause in causes if cause.outcome is NOT_CHECKED)
+        rules = (c.what if isinstance(c, NotModelled) else c.sentence() for c in unchecked)
         return cls(tuple(dict.fromkeys(rules)))
 
     @classmethod

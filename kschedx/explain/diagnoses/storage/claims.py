@@ -93,8 +93,9 @@ def unbound_claims(evidence: Evidence) -> list[PersistentVolumeClaim]:
 def further_obstacle(evidence: Evidence) -> Iterator[str]:
     """Yield a sentence if the scheduler would stop at another claim once this one is repaired."""
     also = evidence.also_blocked
-    if also is not None and also.rejection and is_short(also.rejection[0].message):
-        yield f"It has a second obstacle: {also.rejection[0].message}."
+    for cause in also.rejection[:1] if also is not None else ():
+        if is_short(cause.message, cause.clause_count):
+            yield f"It has a second obstacle: {cause.message}."
 
 
 def is_from_template(claim: str, evidence: Evidence) -> bool:

@@ -30,7 +30,7 @@ from kschedx.explain.diagnoses.storage.provisioners import is_static
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import is_cordon_taint
 from kschedx.explain.rejections.funnel import NodeGroup, Stage
-from kschedx.explain.rejections.funnel_rows import group_sentence, obstacle, phrase
+from kschedx.explain.rejections.funnel_rows import obstacle, phrase
 from kschedx.explain.remark import NAMED_OBJECTS, Remark, remark
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import kubectl
@@ -125,13 +125,22 @@ class VolumeInZone(Diagnosis):
         """The location of the volume, such as a zone or a node."""
         return Place(self.label, self.values, self.local)
 
+    def _nodes_there(self, evidence: Evidence) -> tuple[int, str]:
+        """Return the number of nodes that count at the volume's place, and words for them."""
+        if (count := self._at_home(evidence)) >= self.node_count:
+            return self.node_count, "there"
+        pools = evidence.home.name(evidence.funnel.left_nodes)
+        return count, f"of {pools} there" if pools else "there that it may use"
+
+    def _common_obstacle(self, evidence: Evidence) -> str:
+        """Return the headline's words on why all these nodes reject the pod; empty for none."""
+        groups, (count, _) = evidence.funnel.left, self._nodes_there(evidence)
+        why = obstacle(groups, evidence)
+        return why if why and len(groups[0].nodes) == count else ""
+
     def reason(self, evidence: Evidence) -> str:
-        groups, count = evidence.funnel.left, self.node_count
-        which = "there"
-        if (at_home := self._at_home(evidence)) < count:
-            count, pools = at_home, evidence.home.name(evidence.funnel.left_nodes)
-            which = f"of {pools} there" if pools else "there that it may use"
-        if (why := obstacle(groups, evidence)) and len(groups[0].nodes) == count:
+        count, which = self._nodes_there(evidence)
+        if why := self._common_obstacle(evidence):
             return f"its volume is {self.place}, and {all_nodes(count)} {which} {why}"
         nodes = {1: f"the only node {which} cannot", 2: f"neither node {which} can"}.get(
             count, f"none of the {count} nodes {which} can"
@@ -146,9 +155,9 @@ class VolumeInZone(Diagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         groups = evidence.funnel.left
-        told = self.tell(groups, evidence, _MAX_SENTENCES)
-        repeats = len(groups) == 1 and self.reason(evidence).endswith(phrase(groups[0], evidence))
-        if repeats and told == [group_sentence(groups[0], evidence)]:
+        why = self._common_obstacle(evidence)
+        if why and why == phrase(groups[0], evidence) and not groups[0].lacks_amount:
+            # A sentence on the nodes would only repeat the headline.
             claim, nodes = evidence.name(self.claim), few_names(groups[0].nodes, "or")
             nodes = (
                 f"these {len(groups[0].nodes)} nodes"
@@ -157,7 +166,7 @@ class VolumeInZone(Diagnosis):
             )
             yield f"The volume of claim {claim} cannot move, so the pod can only use {nodes}."
         else:
-            yield from told
+            yield from self.tell(groups, evidence, _MAX_SENTENCES)
 
     def tell(self, groups: Sequence[NodeGroup], evidence: Evidence, limit: int) -> list[str]:
         """Say why the nodes reject the pod. A reason that the headline lacks follows no names."""

@@ -48,7 +48,7 @@ from kschedx.explain.diagnoses.storage.provisioners import usable_classes
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, controller_need, controller_outlook
 from kschedx.explain.leads.waits import finalizer_needs
-from kschedx.explain.needs import Need, NeedKind
+from kschedx.explain.needs import Need
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import delete_command, kubectl
 from kschedx.fixes.edits.claims import ProvideClaim
@@ -134,7 +134,7 @@ class ClaimMissing(ClassDiagnosis):
         if self.creator:
             yield controller_need(evidence, certain=self._is_ephemeral and evidence.has_no_events)
         elif not self._similar(evidence):
-            yield Need(NeedKind.OBJECT, f"claim {self.name}")
+            yield Need.of_object("claim", self.name)
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:
         if self.quota or not self.creator:
@@ -162,8 +162,8 @@ class ClaimMissing(ClassDiagnosis):
             )
             yield events_step(evidence, action)
         elif self.creator:
-            step = recreate_step(evidence, "The claim is then created again, with an empty volume.")
-            yield step if lasted else replace(step, action=f"If it lasts, d{step.action[1:]}")
+            note = "The claim is then created again, with an empty volume."
+            yield recreate_step(evidence, note, verb="Delete" if lasted else "If it lasts, delete")
         elif not self.is_replayable(evidence.snapshot):
             action = f"Create the claim {self.name} in namespace {pod.namespace}."
             yield ManualStep(action, approach=Approach.JOIN)
@@ -376,7 +376,8 @@ class ForeignClaim(ClaimDiagnosis):
         )
 
     def _of_predecessor(self, evidence: Evidence) -> bool:
-        return self.owner == f"Pod {evidence.pod.name}"
+        owner = self.item(evidence).metadata.controller
+        return owner is not None and (owner.kind, owner.name) == ("Pod", evidence.pod.name)
 
 
 class VolumeLost(ClaimDiagnosis):

@@ -158,7 +158,7 @@ class ObjectMissing(Refused):
         yield "The API server refuses every pod that names it."
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
-        yield Need(NeedKind.OBJECT, f"{self.kind.noun} {self.name}")
+        yield Need.of_object(self.kind.noun, self.name)
 
 
 class PriorityClassMissing(ObjectMissing):

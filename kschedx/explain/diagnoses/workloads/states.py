@@ -19,7 +19,7 @@ from kschedx.api.workloads.workload import Rollable, Scalable, Workload, is_susp
 from kschedx.cluster import workload_progress as progress
 from kschedx.cluster.clock import CONTROLLER_SECONDS, age_of
 from kschedx.cluster.daemon_pods import misspelled_selector, nearest_node, why_excluded
-from kschedx.cluster.health import Fault, fault_of
+from kschedx.cluster.health import CRASHED_ONCE, Fault, fault_of
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import object_name
 from kschedx.cluster.ownership import Owner, ordinal, pods_by_owner
@@ -315,7 +315,7 @@ class PodsNotReady(WorkloadDiagnosis):
     def reason(self, evidence: Evidence) -> str:
         count, pods = len(self.pods), "new pod" if self.in_rollout else "pod"
         crash = all(
-            fault.container and fault.state != "has crashed" for _, fault in self._faults(evidence)
+            fault.container and fault.state != CRASHED_ONCE for _, fault in self._faults(evidence)
         )
         verbs = ("keeps crashing", "keep crashing") if crash else ("is not Ready", "are not Ready")
         return f"{format_count(count, pods)} {agree(count, *verbs)}"

@@ -290,7 +290,7 @@ UNREAD: dict[str, tuple[ClusterView, Said]] = {
     "claims, where there are none": (partly(csi_node("n1", {D: None})), {}),
     "volumes": (
         partly(csi_node("n1", {D: 1}), claim("c", bound="v")),
-        {"n1": (SnapshotLacks("PersistentVolume", "PersistentVolume v"),)},
+        {"n1": (SnapshotLacks.named("PersistentVolume", "v"),)},
     ),
     "CSINodes": (
         partly(*bound("c")),

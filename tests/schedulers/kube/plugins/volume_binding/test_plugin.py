@@ -485,7 +485,7 @@ UNREAD: dict[str, tuple[ClusterView, Said]] = {
     ),
     "classes": (
         partly(claim("c", "slow")),
-        (SnapshotLacks("StorageClass", "StorageClass slow"),),
+        (SnapshotLacks.named("StorageClass", "slow"),),
     ),
     "classes, of a claim that asks for a volume by name": (
         partly(claim("c", spec={"volumeName": "v"})),
@@ -493,7 +493,7 @@ UNREAD: dict[str, tuple[ClusterView, Said]] = {
     ),
     "volumes": (
         partly(claim("c", bound="v")),
-        lacks("PersistentVolume", "PersistentVolume v"),
+        {"n1": (SnapshotLacks.named("PersistentVolume", "v"),)},
     ),
     "volumes, where a new one can be made": (partly(claim("c"), storage_class(), csi_driver()), {}),
     "volumes, where none can be made": (
