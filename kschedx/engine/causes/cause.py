@@ -43,6 +43,10 @@ class Cause(Record):
 
     code: ClassVar[str]
     default_outcome: ClassVar[Outcome] = Outcome.UNRESOLVABLE
+    fixed_sentence: ClassVar[str]
+    """The `sentence`, if it needs only the fields. {queue} stands for the field of that name."""
+    has_detail: ClassVar[bool] = True
+    """Whether `detail` adds anything to `subject`."""
 
     @property
     def outcome(self) -> Outcome:
@@ -53,7 +57,7 @@ class Cause(Record):
 
         The sentence gives the needed and the available amounts with their units.
         """
-        raise NotImplementedError
+        return self.fixed_sentence.format_map(self.facts())
 
     def clauses(self) -> tuple[str, ...]:
         """Return the independent clauses of `sentence`. Most causes have one."""
@@ -83,7 +87,7 @@ class Cause(Record):
 
     def detail(self) -> str:
         """Return details of the cause on one node, which a table shows below the cause's label."""
-        return self.sentence()
+        return self.sentence() if self.has_detail else ""
 
     def pattern(self) -> Hashable:
         """Return a key that is equal for causes that differ only in their amounts.
@@ -119,8 +123,9 @@ def introduced(words: str, clauses: Sequence[str]) -> tuple[str, ...]:
 class SnapshotLacks(Cause):
     """The snapshot lacks a kind of object that a scheduling rule needs."""
 
-    code: ClassVar[str] = "snapshot-lacks"
-    default_outcome: ClassVar[Outcome] = Outcome.NOT_CHECKED
+    code = "snapshot-lacks"
+    default_outcome = Outcome.NOT_CHECKED
+    has_detail = False
     kind: str
     what: str = ""
     """The object that the rule needs, such as "PersistentVolumeClaim prod/data"."""
@@ -159,26 +164,19 @@ class SnapshotLacks(Cause):
     def subject(self) -> str:
         return f"not checked: {self.describe_lack()}"
 
-    def detail(self) -> str:
-        return ""
-
 
 class NotModelled(Cause):
     """The pod is subject to a scheduling rule that kschedx does not model."""
 
-    code: ClassVar[str] = "not-modelled"
-    default_outcome: ClassVar[Outcome] = Outcome.NOT_CHECKED
+    code = "not-modelled"
+    default_outcome = Outcome.NOT_CHECKED
+    fixed_sentence = "{what} is not modelled"
+    has_detail = False
     what: str
     """A description of the unmodelled rule, such as "allocation of device claims (gpu)"."""
 
-    def sentence(self) -> str:
-        return f"{self.what} is not modelled"
-
     def subject(self) -> str:
         return f"not modelled: {self.what}"
-
-    def detail(self) -> str:
-        return ""
 
 
 class FilterFailed(Cause):
@@ -187,7 +185,7 @@ class FilterFailed(Cause):
     The error does not end the scheduling cycle.
     """
 
-    code: ClassVar[str] = "filter-failed"
+    code = "filter-failed"
     error: str
     cause: Cause | None = None
 

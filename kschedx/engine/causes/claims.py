@@ -1,7 +1,7 @@
 """Causes related to a pod's PersistentVolumeClaims, their volumes and their StorageClasses."""
 
 from collections.abc import Mapping, Sequence
-from typing import ClassVar, Self
+from typing import Self
 
 from kschedx.api.quantity import STORAGE, show_bytes, show_each
 from kschedx.api.selectors import NodeTerm, show_node_term
@@ -16,7 +16,7 @@ class ClaimCause(Cause):
 
     def describe(self, claim: str) -> str:
         """Return the cause's sentence, in which the claim is called `claim`."""
-        raise NotImplementedError
+        return self.fixed_sentence.format_map(self.facts() | {"claim": claim})
 
     def sentence(self) -> str:
         return self.describe(f"PersistentVolumeClaim {self.claim}")
@@ -28,55 +28,45 @@ class ClaimCause(Cause):
 class ClaimNotFound(ClaimCause):
     """The pod refers to a PersistentVolumeClaim that does not exist."""
 
-    code: ClassVar[str] = "claim-not-found"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} does not exist"
+    code = "claim-not-found"
+    fixed_sentence = "{claim} does not exist"
 
 
 class EphemeralClaimPending(ClaimCause):
     """The claim of a generic ephemeral volume has not been created yet."""
 
-    code: ClassVar[str] = "ephemeral-claim-pending"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} of an ephemeral volume does not exist yet"
+    code = "ephemeral-claim-pending"
+    fixed_sentence = "{claim} of an ephemeral volume does not exist yet"
 
 
 class ClaimOfAnotherPod(ClaimCause):
     """The claim for the pod's ephemeral volume already exists, but the pod does not own it."""
 
-    code: ClassVar[str] = "claim-of-another-pod"
+    code = "claim-of-another-pod"
+    fixed_sentence = "{claim} exists but was not created for pod {pod}"
     pod: str
     """The pending pod's "namespace/name"."""
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} exists but was not created for pod {self.pod}"
 
 
 class ClaimLost(ClaimCause):
     """The claim is in phase Lost, because its PersistentVolume no longer exists."""
 
-    code: ClassVar[str] = "claim-lost"
+    code = "claim-lost"
+    fixed_sentence = "{claim} is Lost: its PersistentVolume {volume} does not exist"
     volume: str
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} is Lost: its PersistentVolume {self.volume} does not exist"
 
 
 class ClaimBeingDeleted(ClaimCause):
     """The claim has a deletion timestamp."""
 
-    code: ClassVar[str] = "claim-being-deleted"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} is being deleted"
+    code = "claim-being-deleted"
+    fixed_sentence = "{claim} is being deleted"
 
 
 class ClaimNotBound(ClaimCause):
     """The claim is not bound yet, and it does not use WaitForFirstConsumer binding."""
 
-    code: ClassVar[str] = "claim-not-bound"
+    code = "claim-not-bound"
     storage_class: str
     """The name of the claim's StorageClass; empty if it has none."""
     class_exists: bool
@@ -115,7 +105,7 @@ def _node_has(labels: Sequence[str]) -> str:
 class VolumeOutOfReach(ClaimCause):
     """The node cannot access the PersistentVolume that is bound to the pod's claim."""
 
-    code: ClassVar[str] = "volume-out-of-reach"
+    code = "volume-out-of-reach"
     volume: str
     wanted: tuple[str, ...]
     """The node affinity terms of the volume; a node has to match one of them."""
@@ -148,7 +138,7 @@ class VolumeOutOfReach(ClaimCause):
 class BoundVolumeMissing(ClaimCause):
     """A claim is bound to a volume that does not exist."""
 
-    code: ClassVar[str] = "bound-volume-missing"
+    code = "bound-volume-missing"
     volume: str
 
     def sentence(self) -> str:
@@ -164,11 +154,9 @@ class BoundVolumeMissing(ClaimCause):
 class ProvisionedElsewhere(ClaimCause):
     """The claim's volume is being provisioned for another node."""
 
-    code: ClassVar[str] = "provisioned-elsewhere"
+    code = "provisioned-elsewhere"
+    fixed_sentence = "the volume of {claim} is being provisioned for node {node}"
     node: str
-
-    def describe(self, claim: str) -> str:
-        return f"the volume of {claim} is being provisioned for node {self.node}"
 
     def subject(self) -> str:
         return f"volume of claim {self.claim} is being provisioned for another node"
@@ -183,7 +171,7 @@ class NoVolumeToBind(ClaimCause):
     No existing volume is suitable, and the claim's StorageClass cannot provision a new one.
     """
 
-    code: ClassVar[str] = "no-volume-to-bind"
+    code = "no-volume-to-bind"
     storage_class: str
     size_bytes: int
     volumes: int
@@ -213,7 +201,7 @@ class NoVolumeToBind(ClaimCause):
 class TopologyNotAllowed(ClaimCause):
     """The node is outside the allowed topologies of the claim's StorageClass."""
 
-    code: ClassVar[str] = "storage-topology-not-allowed"
+    code = "storage-topology-not-allowed"
     storage_class: str
     wanted: tuple[str, ...]
     """The allowed topologies of the StorageClass; a node has to match one of them."""
@@ -236,7 +224,7 @@ class TopologyNotAllowed(ClaimCause):
 class StorageExhausted(ClaimCause):
     """There is not enough storage capacity to provision the claim's volume for this node."""
 
-    code: ClassVar[str] = "storage-exhausted"
+    code = "storage-exhausted"
     storage_class: str
     size_bytes: int
     largest_bytes: int
@@ -261,29 +249,23 @@ class StorageExhausted(ClaimCause):
 class ClaimWithoutName(Cause):
     """A volume of the pod refers to a PersistentVolumeClaim with an empty name."""
 
-    code: ClassVar[str] = "claim-without-name"
-
-    def sentence(self) -> str:
-        return "a volume of the pod refers to a claim without a name"
+    code = "claim-without-name"
+    fixed_sentence = "a volume of the pod refers to a claim without a name"
 
 
 class ClaimWithoutClass(ClaimCause):
     """The claim is not bound and has no StorageClass that could provision a volume."""
 
-    code: ClassVar[str] = "claim-without-class"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} has neither a volume nor a StorageClass"
+    code = "claim-without-class"
+    fixed_sentence = "{claim} has neither a volume nor a StorageClass"
 
 
 class StorageClassNotFound(ClaimCause):
     """The claim's StorageClass does not exist."""
 
-    code: ClassVar[str] = "storage-class-not-found"
+    code = "storage-class-not-found"
+    fixed_sentence = "{claim} needs StorageClass {storage_class}, which does not exist"
     storage_class: str
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} needs StorageClass {self.storage_class}, which does not exist"
 
     def shared_sentence(self) -> str:
         return f"StorageClass {self.storage_class} does not exist"
@@ -292,36 +274,30 @@ class StorageClassNotFound(ClaimCause):
 class BindingModeNotSet(Cause):
     """The claim's StorageClass has no volumeBindingMode."""
 
-    code: ClassVar[str] = "binding-mode-not-set"
+    code = "binding-mode-not-set"
+    fixed_sentence = "StorageClass {storage_class} has no volumeBindingMode"
     storage_class: str
-
-    def sentence(self) -> str:
-        return f"StorageClass {self.storage_class} has no volumeBindingMode"
 
 
 class ClaimWithoutVolume(ClaimCause):
     """The PersistentVolumeClaim has no volume yet."""
 
-    code: ClassVar[str] = "claim-without-volume"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} has no volume yet"
+    code = "claim-without-volume"
+    fixed_sentence = "{claim} has no volume yet"
 
 
 class VolumeNotFound(ClaimCause):
     """The PersistentVolume that the claim refers to does not exist."""
 
-    code: ClassVar[str] = "volume-not-found"
+    code = "volume-not-found"
+    fixed_sentence = "{claim} is bound to PersistentVolume {volume}, which does not exist"
     volume: str
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} is bound to PersistentVolume {self.volume}, which does not exist"
 
 
 class VolumeInOtherZone(ClaimCause):
     """The node does not match a zone or region label of the claim's volume."""
 
-    code: ClassVar[str] = "volume-in-other-zone"
+    code = "volume-in-other-zone"
     volume: str
     label: str
     wanted: tuple[str, ...]

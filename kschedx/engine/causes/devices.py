@@ -4,8 +4,6 @@ The details in `NoDevices.requests` and `NoDevices.stopped_at` are optional. The
 if the caller asks for all the reasons why a node rejects the pod.
 """
 
-from typing import ClassVar
-
 from kschedx.api.words import format_count, join_names
 from kschedx.engine.causes.cause import Cause, CompoundCause, introduced
 from kschedx.engine.causes.device_findings import RequestFindings, UnusablePool, best_alternatives
@@ -111,7 +109,7 @@ class TooFewDevices(CompoundCause):
 class NoDevices(TooFewDevices):
     """The node has too few usable devices for the pod."""
 
-    code: ClassVar[str] = "no-devices"
+    code = "no-devices"
     invalid_pools: bool = False
     """Whether the scheduler's message blames an invalid device pool on the node."""
 
@@ -128,7 +126,7 @@ class NoDevices(TooFewDevices):
 class SearchTooLong(TooFewDevices):
     """The scheduler's search for devices exceeded its time limit."""
 
-    code: ClassVar[str] = "device-search-too-long"
+    code = "device-search-too-long"
     node: str = ""
     limit_seconds: int = 0
 
@@ -149,7 +147,7 @@ class DeviceClaimCause(Cause):
 
     def describe(self, claim: str) -> str:
         """Return the cause's sentence, in which the claim is called `claim`."""
-        raise NotImplementedError
+        return self.fixed_sentence.format_map(self.facts() | {"claim": claim})
 
     def sentence(self) -> str:
         return self.describe(f"ResourceClaim {self.claim}")
@@ -161,7 +159,8 @@ class DeviceClaimCause(Cause):
 class DevicesElsewhere(DeviceClaimCause):
     """The claim is already allocated, and this node cannot access its devices."""
 
-    code: ClassVar[str] = "devices-elsewhere"
+    code = "devices-elsewhere"
+    has_detail = False
     where: tuple[str, ...]
     """The nodes that can access the devices, by name or as node selector terms."""
     pods: tuple[str, ...]
@@ -176,14 +175,11 @@ class DevicesElsewhere(DeviceClaimCause):
     def subject(self) -> str:
         return f"claim {self.claim} has its devices on {join_names(self.where, 'or')}"
 
-    def detail(self) -> str:
-        return ""
-
 
 class DeviceNotReady(DeviceClaimCause):
     """A binding condition of one of the claim's devices failed or timed out."""
 
-    code: ClassVar[str] = "device-not-ready"
+    code = "device-not-ready"
     device: str
     """The device's ID, as "driver/pool/device"."""
     condition: str
@@ -199,10 +195,8 @@ class DeviceNotReady(DeviceClaimCause):
 class OptionalOperationsMissing(DeviceClaimCause):
     """A device of the ResourceClaim needs a newer kubelet than the node has."""
 
-    code: ClassVar[str] = "device-needs-newer-kubelet"
-
-    def describe(self, claim: str) -> str:
-        return f"a device of {claim} needs a newer kubelet than the node's"
+    code = "device-needs-newer-kubelet"
+    fixed_sentence = "a device of {claim} needs a newer kubelet than the node's"
 
 
 class LeftoverClaim(DeviceClaimCause):
@@ -211,20 +205,16 @@ class LeftoverClaim(DeviceClaimCause):
     The scheduler created it for the pod's extended resources, such as "nvidia.com/gpu".
     """
 
-    code: ClassVar[str] = "leftover-device-claim"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} is left from an earlier attempt to schedule the pod"
+    code = "leftover-device-claim"
+    fixed_sentence = "{claim} is left from an earlier attempt to schedule the pod"
 
 
 class ResourceNotOffered(Cause):
     """The pod requests an extended resource that neither the node nor a DeviceClass offers."""
 
-    code: ClassVar[str] = "resource-not-offered"
+    code = "resource-not-offered"
+    fixed_sentence = "neither the node nor a DeviceClass offers {resource}"
     resource: str
-
-    def sentence(self) -> str:
-        return f"neither the node nor a DeviceClass offers {self.resource}"
 
     def subject(self) -> str:
         return f"{self.resource} not offered"
@@ -236,16 +226,14 @@ class MappedClaimInUse(DeviceClaimCause):
     A claim cannot be shared if its device consumes allocatable resources of the node, such as cpu.
     """
 
-    code: ClassVar[str] = "device-claim-not-shared"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} stands for resources of the node, and another pod uses it"
+    code = "device-claim-not-shared"
+    fixed_sentence = "{claim} stands for resources of the node, and another pod uses it"
 
 
 class PodLevelTooSmall(Cause):
     """The pod-level `spec.resources` does not cover the pod's containers and devices."""
 
-    code: ClassVar[str] = "pod-level-resources-too-small"
+    code = "pod-level-resources-too-small"
     resource: str
     kind: str
     """The pod-level value that is too small: "request" or "limit"."""
@@ -269,7 +257,11 @@ class PodLevelTooSmall(Cause):
 class DeviceClaimPending(Cause):
     """The pod's ResourceClaim has not been created from its template yet."""
 
-    code: ClassVar[str] = "device-claim-pending"
+    code = "device-claim-pending"
+    fixed_sentence = (
+        "the ResourceClaim for {entry} has not been created yet from ResourceClaimTemplate "
+        "{template}"
+    )
     pod: str
     """The pending pod's "namespace/name"."""
     entry: str
@@ -277,66 +269,49 @@ class DeviceClaimPending(Cause):
     template: str
     """The name of the ResourceClaimTemplate, in the pod's namespace."""
 
-    def sentence(self) -> str:
-        return (
-            f"the ResourceClaim for {self.entry} has not been created yet from "
-            f"ResourceClaimTemplate {self.template}"
-        )
-
 
 class DeviceClaimWithoutName(Cause):
     """An entry of the pod's spec.resourceClaims names neither a claim nor a template."""
 
-    code: ClassVar[str] = "device-claim-without-name"
+    code = "device-claim-without-name"
+    fixed_sentence = "resource claim {entry} names neither a ResourceClaim nor a template"
     pod: str
     entry: str
-
-    def sentence(self) -> str:
-        return f"resource claim {self.entry} names neither a ResourceClaim nor a template"
 
 
 class DeviceClaimNotFound(DeviceClaimCause):
     """The pod refers to a ResourceClaim that does not exist."""
 
-    code: ClassVar[str] = "device-claim-not-found"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} does not exist"
+    code = "device-claim-not-found"
+    fixed_sentence = "{claim} does not exist"
 
 
 class DeviceClaimBeingDeleted(DeviceClaimCause):
     """The ResourceClaim is being deleted."""
 
-    code: ClassVar[str] = "device-claim-being-deleted"
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} is being deleted"
+    code = "device-claim-being-deleted"
+    fixed_sentence = "{claim} is being deleted"
 
 
 class DeviceClaimOfAnotherPod(DeviceClaimCause):
     """The ResourceClaim was created from a template, but for another pod."""
 
-    code: ClassVar[str] = "device-claim-of-another-pod"
+    code = "device-claim-of-another-pod"
+    fixed_sentence = "{claim} was not created for pod {pod}"
     pod: str
     """The "namespace/name" of the pending pod, which refers to the claim."""
-
-    def describe(self, claim: str) -> str:
-        return f"{claim} was not created for pod {self.pod}"
 
 
 class DeviceClassNotFound(DeviceClaimCause):
     """A device request refers to a DeviceClass that does not exist."""
 
-    code: ClassVar[str] = "device-class-not-found"
+    code = "device-class-not-found"
+    fixed_sentence = (
+        "request {request} of {claim} needs DeviceClass {device_class}, which does not exist"
+    )
     request: str
     """The request, or "request/subrequest" for an entry of `firstAvailable`."""
     device_class: str
-
-    def describe(self, claim: str) -> str:
-        return (
-            f"request {self.request} of {claim} needs DeviceClass {self.device_class}, "
-            "which does not exist"
-        )
 
     def shared_sentence(self) -> str:
         return f"DeviceClass {self.device_class} does not exist"
@@ -348,7 +323,7 @@ class DeviceClassNotFound(DeviceClaimCause):
 class RequestNotSupported(DeviceClaimCause):
     """The scheduler does not support a device request."""
 
-    code: ClassVar[str] = "device-request-not-supported"
+    code = "device-request-not-supported"
     request: str
     gate: str = ""
     """The feature gate that the request needs; empty if the kind of request is unknown."""
@@ -364,7 +339,7 @@ class RequestNotSupported(DeviceClaimCause):
 class SelectorFailed(Cause):
     """A device selector is invalid, or its evaluation fails for a device."""
 
-    code: ClassVar[str] = "device-selector-failed"
+    code = "device-selector-failed"
     claim: str
     """The ResourceClaim's "namespace/name"; empty if a DeviceClass defines the selector."""
     device_class: str
@@ -400,7 +375,7 @@ class SelectorFailed(Cause):
 class PoolBlocksAll(DeviceClaimCause):
     """A request with `allocationMode: All` fails because a device pool is incomplete or invalid."""
 
-    code: ClassVar[str] = "device-pool-not-ready"
+    code = "device-pool-not-ready"
     request: str
     driver: str
     pool: str
@@ -420,22 +395,20 @@ class ConstraintBlocksAll(DeviceClaimCause):
     One of the devices violates a constraint of the ResourceClaim.
     """
 
-    code: ClassVar[str] = "device-constraint-excludes"
+    code = "device-constraint-excludes"
+    fixed_sentence = (
+        "request {request} of {claim} needs all devices, but a constraint of the claim excludes "
+        "{device}"
+    )
     request: str
     device: str
     """The device that violates the ResourceClaim's constraint, as "driver/pool/device"."""
-
-    def describe(self, claim: str) -> str:
-        return (
-            f"request {self.request} of {claim} needs all devices, but a constraint of the "
-            f"claim excludes {self.device}"
-        )
 
 
 class TooManyDevices(DeviceClaimCause):
     """A claim requests more devices than the maximum for one claim."""
 
-    code: ClassVar[str] = "too-many-devices"
+    code = "too-many-devices"
     request: str
     """Name of the request that takes the claim over the maximum number of devices."""
     adding: int
@@ -454,7 +427,7 @@ class TooManyDevices(DeviceClaimCause):
 class ConstraintNotSupported(DeviceClaimCause):
     """The scheduler does not know the kind of one of the claim's constraints."""
 
-    code: ClassVar[str] = "device-constraint-not-supported"
+    code = "device-constraint-not-supported"
     constraint: int
     """The constraint's index in the claim's `spec.devices.constraints`, starting at 0."""
 
@@ -468,15 +441,13 @@ class CapacityNotCountable(DeviceClaimCause):
     The value can be the requested amount or the amount that the device has.
     """
 
-    code: ClassVar[str] = "device-capacity-not-countable"
+    code = "device-capacity-not-countable"
+    fixed_sentence = (
+        "{capacity} of device {device} cannot be counted for request {request} of {claim}: "
+        "{problem}"
+    )
     request: str
     device: str
     """The device's ID, as "driver/pool/device"."""
     capacity: str
     problem: str
-
-    def describe(self, claim: str) -> str:
-        return (
-            f"{self.capacity} of device {self.device} cannot be counted for request "
-            f"{self.request} of {claim}: {self.problem}"
-        )

@@ -1,7 +1,5 @@
 """Causes that stop a batch scheduler from evicting a running pod for a pending PodGroup."""
 
-from typing import ClassVar
-
 from kschedx.api.words import format_count
 from kschedx.engine.causes.cause import Cause
 
@@ -9,40 +7,32 @@ from kschedx.engine.causes.cause import Cause
 class ActionNotConfigured(Cause):
     """The running pod cannot be evicted, because the Volcano action for that is not enabled."""
 
-    code: ClassVar[str] = "action-not-configured"
+    code = "action-not-configured"
+    fixed_sentence = "action {action} is not in Volcano's configuration"
     action: str
-
-    def sentence(self) -> str:
-        return f"action {self.action} is not in Volcano's configuration"
 
 
 class NotPreemptable(Cause):
     """The running pod opts out of eviction by setting volcano.sh/preemptable to false."""
 
-    code: ClassVar[str] = "not-preemptable"
-
-    def sentence(self) -> str:
-        return "volcano.sh/preemptable is false"
+    code = "not-preemptable"
+    fixed_sentence = "volcano.sh/preemptable is false"
 
 
 class QueueNotReclaimable(Cause):
     """The running pod's queue sets `reclaimable: false`, so other queues cannot evict its pods."""
 
-    code: ClassVar[str] = "queue-not-reclaimable"
+    code = "queue-not-reclaimable"
+    fixed_sentence = "queue {queue} has reclaimable: false"
     queue: str
-
-    def sentence(self) -> str:
-        return f"queue {self.queue} has reclaimable: false"
 
 
 class QueueWithinShare(Cause):
     """The running pod's queue does not use more than its deserved share."""
 
-    code: ClassVar[str] = "queue-within-share"
+    code = "queue-within-share"
+    fixed_sentence = "queue {queue} has no more than it deserves"
     queue: str
-
-    def sentence(self) -> str:
-        return f"queue {self.queue} has no more than it deserves"
 
 
 class SystemPod(Cause):
@@ -51,29 +41,25 @@ class SystemPod(Cause):
     System pods are those in kube-system and those with a system PriorityClass.
     """
 
-    code: ClassVar[str] = "system-pod"
-
-    def sentence(self) -> str:
-        return "pods of the system are never evicted"
+    code = "system-pod"
+    fixed_sentence = "pods of the system are never evicted"
 
 
 class PriorityNotLower(Cause):
     """The running pod's PodGroup does not have a lower priority than the pending PodGroup."""
 
-    code: ClassVar[str] = "priority-not-lower"
+    code = "priority-not-lower"
+    fixed_sentence = "priority {priority} is not below {waiting}"
     priority: int
     """The priority of the running pod's PodGroup."""
     waiting: int
     """The priority of the pending PodGroup."""
 
-    def sentence(self) -> str:
-        return f"priority {self.priority} is not below {self.waiting}"
-
 
 class GroupAtMinimum(Cause):
     """Evicting the pod would take its PodGroup below minMember."""
 
-    code: ClassVar[str] = "group-at-minimum"
+    code = "group-at-minimum"
     group: str
     min_member: int
 
@@ -90,18 +76,14 @@ class NoRoomForQueue(Cause):
     Its own queue would then exceed its fair share.
     """
 
-    code: ClassVar[str] = "no-room-for-queue"
+    code = "no-room-for-queue"
+    fixed_sentence = "queue {queue} may not take room from others: it would exceed its share"
     queue: str
-
-    def sentence(self) -> str:
-        return f"queue {self.queue} may not take room from others: it would exceed its share"
 
 
 class PluginRefuses(Cause):
     """A Volcano plugin protects the running pod from eviction."""
 
-    code: ClassVar[str] = "plugin-refuses"
+    code = "plugin-refuses"
+    fixed_sentence = "plugin {plugin} protects it"
     plugin: str
-
-    def sentence(self) -> str:
-        return f"plugin {self.plugin} protects it"

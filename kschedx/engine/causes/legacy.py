@@ -1,6 +1,6 @@
 """Causes that only kube-scheduler 1.11 reports: node conditions, and the rules of its Policy."""
 
-from typing import ClassVar, Final
+from typing import Final
 
 from kschedx.engine.causes.cause import Cause, Outcome
 
@@ -20,7 +20,7 @@ class UnhealthyNode(Cause):
     From Kubernetes 1.12 on, a taint keeps pods off such a node instead.
     """
 
-    code: ClassVar[str] = "unhealthy-node"
+    code = "unhealthy-node"
     condition: str
     """The type of the node condition, such as "Ready"."""
     status: str
@@ -43,7 +43,7 @@ class UnhealthyNode(Cause):
 class LabelNotAsInPolicy(Cause):
     """The node lacks a label that the scheduler's policy requires, or has one that it forbids."""
 
-    code: ClassVar[str] = "label-not-as-in-policy"
+    code = "label-not-as-in-policy"
     label: str
     required: bool
 
@@ -62,8 +62,8 @@ class ServiceElsewhere(Cause):
     The scheduler's Policy lists the node labels that must be equal for all pods of a Service.
     """
 
-    code: ClassVar[str] = "service-elsewhere"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "service-elsewhere"
+    default_outcome = Outcome.UNSCHEDULABLE
     labels: tuple[tuple[str, str], ...]
     """The labels that the node must have, as (key, value) pairs."""
     partner: str

@@ -1,6 +1,6 @@
 """Causes related to other pods: pod affinity, pod anti-affinity and topology spread."""
 
-from typing import Any, ClassVar
+from typing import Any
 
 from kschedx.api.words import format_count
 from kschedx.engine.causes.cause import Cause, CompoundCause, Outcome, introduced
@@ -9,7 +9,7 @@ from kschedx.engine.causes.cause import Cause, CompoundCause, Outcome, introduce
 class AffinityUnreadable(CompoundCause):
     """The pod's affinity is invalid, so the scheduler rejects the pod without checking nodes."""
 
-    code: ClassVar[str] = "affinity-unreadable"
+    code = "affinity-unreadable"
     complaint: str
     """The validation error, as Kubernetes words it. Semicolons separate several."""
     old_complaint: str = ""
@@ -28,24 +28,20 @@ class AffinityUnreadable(CompoundCause):
 class AffinityLabelMissing(Cause):
     """The node lacks the label that a pod affinity term uses as its `topologyKey`."""
 
-    code: ClassVar[str] = "missing-affinity-label"
+    code = "missing-affinity-label"
+    fixed_sentence = "the node has no label {topology_key}, which affinity to {selector} needs"
+    has_detail = False
     topology_key: str
     selector: str
 
-    def sentence(self) -> str:
-        return f"the node has no label {self.topology_key}, which affinity to {self.selector} needs"
-
     def subject(self) -> str:
         return f"no label {self.topology_key} for pod affinity"
-
-    def detail(self) -> str:
-        return ""
 
 
 class NoPodToBeNear(Cause):
     """No pod in the node's topology domain matches the pod affinity terms."""
 
-    code: ClassVar[str] = "no-pod-to-be-near"
+    code = "no-pod-to-be-near"
     topology_key: str
     domain: str
     """The node's topology domain, which is its value for the topology key."""
@@ -77,8 +73,8 @@ def _and_more(pod: str, count: int) -> str:
 class PodToBeApartFrom(CompoundCause):
     """The pending pod's anti-affinity matches pods in the node's topology domain."""
 
-    code: ClassVar[str] = "pod-to-be-apart-from"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "pod-to-be-apart-from"
+    default_outcome = Outcome.UNSCHEDULABLE
     topology_key: str
     domain: str
     """The node's topology domain, which is its value for the topology key."""
@@ -102,8 +98,8 @@ class PodToBeApartFrom(CompoundCause):
 class RepelledByPod(Cause):
     """A running pod's anti-affinity keeps the pending pod out of the node's topology domain."""
 
-    code: ClassVar[str] = "repelled-by-pod"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "repelled-by-pod"
+    default_outcome = Outcome.UNSCHEDULABLE
     topology_key: str
     domain: str
     """The node's topology domain, which is its value for the topology key."""
@@ -130,26 +126,22 @@ class RepelledByPod(Cause):
 class SpreadLabelMissing(Cause):
     """The node lacks the label that a topology spread constraint uses as its `topologyKey`."""
 
-    code: ClassVar[str] = "missing-spread-label"
+    code = "missing-spread-label"
+    fixed_sentence = (
+        "the node has no label {topology_key}, which a topology spread constraint needs"
+    )
+    has_detail = False
     topology_key: str
-
-    def sentence(self) -> str:
-        return (
-            f"the node has no label {self.topology_key}, which a topology spread constraint needs"
-        )
 
     def subject(self) -> str:
         return f"no label {self.topology_key} for topology spread"
-
-    def detail(self) -> str:
-        return ""
 
 
 class SkewTooLarge(Cause):
     """Placing the pod on the node would exceed the maxSkew of a topology spread constraint."""
 
-    code: ClassVar[str] = "spread-skew"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "spread-skew"
+    default_outcome = Outcome.UNSCHEDULABLE
     topology_key: str
     domain: str
     """The node's topology domain, which is its value for the topology key."""

@@ -1,7 +1,5 @@
 """Causes that keep a pod out of the scheduling queue."""
 
-from typing import ClassVar
-
 from kschedx.api.words import agree
 from kschedx.engine.causes.cause import Cause
 
@@ -9,7 +7,7 @@ from kschedx.engine.causes.cause import Cause
 class SchedulingGated(Cause):
     """The pod still has scheduling gates."""
 
-    code: ClassVar[str] = "scheduling-gated"
+    code = "scheduling-gated"
     gates: tuple[str, ...]
 
     def sentence(self) -> str:
@@ -20,7 +18,7 @@ class SchedulingGated(Cause):
 class SchedulerNotServed(Cause):
     """No scheduler profile has the pod's schedulerName."""
 
-    code: ClassVar[str] = "scheduler-not-served"
+    code = "scheduler-not-served"
     scheduler_name: str
     served: tuple[str, ...]
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 from functools import lru_cache
-from typing import ClassVar, NamedTuple
+from typing import NamedTuple
 
 from kschedx.api.node import Taint
 from kschedx.api.selectors import NodeSelectorRequirement, show_requirement
@@ -12,7 +12,8 @@ from kschedx.engine.causes.cause import Cause
 class UntoleratedTaint(Cause):
     """The node has a NoSchedule or NoExecute taint that the pod does not tolerate."""
 
-    code: ClassVar[str] = "untolerated-taint"
+    code = "untolerated-taint"
+    has_detail = False
     key: str
     value: str
     effect: str
@@ -31,33 +32,24 @@ class UntoleratedTaint(Cause):
     def generic_subject(self) -> str:
         return f"untolerated taint {Taint(self.key, '...', self.effect)}"
 
-    def detail(self) -> str:
-        return ""
-
 
 class NodeCordoned(Cause):
     """The node is cordoned: its spec.unschedulable is set."""
 
-    code: ClassVar[str] = "node-cordoned"
-
-    def sentence(self) -> str:
-        return "the node is cordoned"
+    code = "node-cordoned"
+    fixed_sentence = "the node is cordoned"
+    has_detail = False
 
     def subject(self) -> str:
         return "cordoned"
-
-    def detail(self) -> str:
-        return ""
 
 
 class OtherNodeNamed(Cause):
     """The pod's spec.nodeName names a different node."""
 
-    code: ClassVar[str] = "other-node-named"
+    code = "other-node-named"
+    fixed_sentence = "requires node/{node_name} (spec.nodeName)"
     node_name: str
-
-    def sentence(self) -> str:
-        return f"requires node/{self.node_name} (spec.nodeName)"
 
     def subject(self) -> str:
         return f"requires node/{self.node_name}"
@@ -66,7 +58,7 @@ class OtherNodeNamed(Cause):
 class FeatureNotDeclared(Cause):
     """The pod needs kubelet features that the node does not declare in its status."""
 
-    code: ClassVar[str] = "feature-not-declared"
+    code = "feature-not-declared"
     features: tuple[str, ...]
 
     def sentence(self) -> str:
@@ -114,7 +106,7 @@ def _mismatch(failed: tuple[FailedRequirement, ...], alternatives: int) -> str:
 class NodeAffinityMismatch(Cause):
     """The node does not match the pod's nodeSelector or required node affinity."""
 
-    code: ClassVar[str] = "node-affinity-mismatch"
+    code = "node-affinity-mismatch"
     failed: tuple[FailedRequirement, ...]
     """The `nodeSelector` and node affinity requirements that the node does not meet.
 
@@ -137,7 +129,7 @@ class NodeAffinityMismatch(Cause):
 class EnforcedAffinityMismatch(Cause):
     """The node does not match the addedAffinity in the scheduler's configuration."""
 
-    code: ClassVar[str] = "enforced-affinity-mismatch"
+    code = "enforced-affinity-mismatch"
     failed: tuple[FailedRequirement, ...]
     alternatives: int = 0
 
@@ -157,16 +149,15 @@ class AffinityTermsConflict(Cause):
     Each of its terms requires the node to have two different names at once.
     """
 
-    code: ClassVar[str] = "affinity-terms-conflict"
-
-    def sentence(self) -> str:
-        return "node affinity requires several nodes by name at the same time"
+    code = "affinity-terms-conflict"
+    fixed_sentence = "node affinity requires several nodes by name at the same time"
 
 
 class NodesNotSatisfying(Cause):
     """PreFilter plugins limit the pod to a set of nodes that does not include this node."""
 
-    code: ClassVar[str] = "narrowed-out"
+    code = "narrowed-out"
+    has_detail = False
     plugins: tuple[str, ...]
     simultaneously: bool = False
     """Whether the PreFilter plugins contradict each other, so that no node remains.
@@ -179,6 +170,3 @@ class NodesNotSatisfying(Cause):
 
     def subject(self) -> str:
         return f"excluded by {' and '.join(self.plugins)}"
-
-    def detail(self) -> str:
-        return ""

@@ -1,7 +1,5 @@
 """Causes that keep a PodGroup pending in a batch scheduler: queue limits and group sizes."""
 
-from typing import ClassVar
-
 from kschedx.api.quantity import show_each
 from kschedx.api.record import Record
 from kschedx.api.words import agree, format_count, join_names
@@ -43,17 +41,15 @@ def _are(amount: str) -> str:
 class QueueMissing(Cause):
     """The PodGroup's queue does not exist, so the scheduler ignores the group."""
 
-    code: ClassVar[str] = "queue-missing"
+    code = "queue-missing"
+    fixed_sentence = "queue {queue} does not exist, so the scheduler ignores the group"
     queue: str
-
-    def sentence(self) -> str:
-        return f"queue {self.queue} does not exist, so the scheduler ignores the group"
 
 
 class GroupMissing(Cause):
     """The pod has no PodGroup, or its PodGroup does not exist."""
 
-    code: ClassVar[str] = "group-missing"
+    code = "group-missing"
     group: str
     """The PodGroup's "namespace/name"; empty if the pod names none."""
 
@@ -66,7 +62,7 @@ class GroupMissing(Cause):
 class QueueNotOpen(Cause):
     """The queue is not open, so it admits no new PodGroups."""
 
-    code: ClassVar[str] = "queue-not-open"
+    code = "queue-not-open"
     queue: str
     state: str
     """The queue's state as Volcano names it: Closed, Closing or Unknown."""
@@ -78,7 +74,7 @@ class QueueNotOpen(Cause):
 class QueueFull(CompoundCause):
     """The PodGroup is not admitted, because its `minResources` would exceed its queue's limit."""
 
-    code: ClassVar[str] = "queue-full"
+    code = "queue-full"
     queue: str
     shortages: tuple[Shortage, ...]
 
@@ -92,7 +88,7 @@ class ClusterOvercommitted(CompoundCause):
     The capacity is promised to PodGroups that were admitted earlier.
     """
 
-    code: ClassVar[str] = "cluster-overcommitted"
+    code = "cluster-overcommitted"
     shortages: tuple[Shortage, ...]
     """The resources that are too scarce in the cluster to admit the PodGroup.
 
@@ -109,8 +105,8 @@ class ClusterOvercommitted(CompoundCause):
 class BeyondDeserved(CompoundCause):
     """Scheduling the pod would make its queue use more than its fair share (`deserved`)."""
 
-    code: ClassVar[str] = "beyond-deserved"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "beyond-deserved"
+    default_outcome = Outcome.UNSCHEDULABLE
     queue: str
     shortages: tuple[Shortage, ...]
     at_most: bool = False
@@ -127,8 +123,8 @@ class ClusterFull(CompoundCause):
     The pod's queue is not the limit, because it may use the whole cluster.
     """
 
-    code: ClassVar[str] = "cluster-full"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "cluster-full"
+    default_outcome = Outcome.UNSCHEDULABLE
     shortages: tuple[Shortage, ...]
     """The resources that are too scarce in the cluster for the pod.
 
@@ -142,18 +138,16 @@ class ClusterFull(CompoundCause):
 class QueueOverused(Cause):
     """The queue already uses its full share of every resource, so its PodGroups are skipped."""
 
-    code: ClassVar[str] = "queue-overused"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "queue-overused"
+    default_outcome = Outcome.UNSCHEDULABLE
+    fixed_sentence = "queue {queue} already has its share of every resource"
     queue: str
-
-    def sentence(self) -> str:
-        return f"queue {self.queue} already has its share of every resource"
 
 
 class TooFewPods(Cause):
     """The PodGroup has fewer pods than it needs to start."""
 
-    code: ClassVar[str] = "too-few-pods"
+    code = "too-few-pods"
     pods: int
     needed: int
     role: str = ""
@@ -172,18 +166,16 @@ class TooFewPods(Cause):
 class GroupNotAdmitted(Cause):
     """The PodGroup is not admitted to its queue yet, so the scheduler skips its pods."""
 
-    code: ClassVar[str] = "group-not-admitted"
+    code = "group-not-admitted"
+    fixed_sentence = "PodGroup {group} is not admitted to its queue yet"
     group: str
-
-    def sentence(self) -> str:
-        return f"PodGroup {self.group} is not admitted to its queue yet"
 
 
 class GroupIncomplete(Cause):
     """The pod fits a node, but too few pods of its PodGroup fit for the group to start."""
 
-    code: ClassVar[str] = "group-incomplete"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "group-incomplete"
+    default_outcome = Outcome.UNSCHEDULABLE
     group: str
     placed: int
     """The number of pods in the PodGroup that are running or have been assigned a node."""
@@ -197,8 +189,8 @@ class GroupIncomplete(Cause):
 class OtherMemberFailed(Cause):
     """The scheduler did not try the pod, because another pod of its PodGroup failed first."""
 
-    code: ClassVar[str] = "other-member-failed"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "other-member-failed"
+    default_outcome = Outcome.UNSCHEDULABLE
     members: tuple[str, ...]
     """The group's pods ("namespace/name") that fit no node."""
 
@@ -209,9 +201,7 @@ class OtherMemberFailed(Cause):
 class RoomNotFreeYet(Cause):
     """The pod waits for terminating pods to release their resources on a node."""
 
-    code: ClassVar[str] = "room-not-free-yet"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "room-not-free-yet"
+    default_outcome = Outcome.UNSCHEDULABLE
+    fixed_sentence = "waits for pods that leave node {node}"
     node: str
-
-    def sentence(self) -> str:
-        return f"waits for pods that leave node {self.node}"

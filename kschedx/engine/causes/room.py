@@ -1,7 +1,6 @@
 """Causes related to node capacity: resources, pod count, host ports and volume attachments."""
 
 from collections.abc import Hashable
-from typing import ClassVar
 
 from kschedx.api.quantity import show_each
 from kschedx.api.storage import READ_WRITE_ONCE_POD
@@ -16,7 +15,7 @@ class InsufficientResource(Cause):
     Amounts of cpu are in millicores, all others in whole units.
     """
 
-    code: ClassVar[str] = "insufficient-resource"
+    code = "insufficient-resource"
     resource: str
     requested: int
     """The amount that the pending pod requests."""
@@ -59,8 +58,8 @@ def exceeds_node(cause: Cause) -> bool:
 class TooManyPods(Cause):
     """The node already runs its maximum number of pods."""
 
-    code: ClassVar[str] = "too-many-pods"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "too-many-pods"
+    default_outcome = Outcome.UNSCHEDULABLE
     pods: int
     allocatable: int
 
@@ -74,17 +73,15 @@ class TooManyPods(Cause):
 class SidecarsDisabled(Cause):
     """The pod has a sidecar container, but the scheduler's SidecarContainers gate is off."""
 
-    code: ClassVar[str] = "sidecars-disabled"
-
-    def sentence(self) -> str:
-        return "has a restartable init container, but feature gate SidecarContainers is off"
+    code = "sidecars-disabled"
+    fixed_sentence = "has a restartable init container, but feature gate SidecarContainers is off"
 
 
 class HostPortTaken(Cause):
     """A pod on the node uses a host port that this pod needs."""
 
-    code: ClassVar[str] = "host-port-taken"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "host-port-taken"
+    default_outcome = Outcome.UNSCHEDULABLE
     port: int
     protocol: str
     host_ip: str
@@ -119,8 +116,8 @@ class DiskInUse(Cause):
     This applies to disks that are declared directly in the pod's spec, such as `gcePersistentDisk`.
     """
 
-    code: ClassVar[str] = "disk-in-use"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "disk-in-use"
+    default_outcome = Outcome.UNSCHEDULABLE
     disk: str
     """The disk's volume type and name, such as "gcePersistentDisk data"."""
     pod: str
@@ -139,8 +136,8 @@ class DiskInUse(Cause):
 class ClaimInUse(Cause):
     """Another pod already uses a ReadWriteOncePod claim that the pending pod needs."""
 
-    code: ClassVar[str] = "claim-in-use"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "claim-in-use"
+    default_outcome = Outcome.UNSCHEDULABLE
     claim: str
     """The PersistentVolumeClaim's "namespace/name"."""
     pods: tuple[str, ...]
@@ -162,8 +159,8 @@ class ClaimInUse(Cause):
 class VolumeLimitReached(Cause):
     """Attaching the pod's volumes would exceed the driver's volume limit on the node."""
 
-    code: ClassVar[str] = "volume-limit-reached"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "volume-limit-reached"
+    default_outcome = Outcome.UNSCHEDULABLE
     driver: str
     attached: int
     """The number of the driver's volumes that are attached to the node."""
@@ -195,8 +192,9 @@ class DriverNotInstalled(Cause):
     This applies only if the driver's CSIDriver object asks the scheduler to avoid such nodes.
     """
 
-    code: ClassVar[str] = "csi-driver-not-installed"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    code = "csi-driver-not-installed"
+    default_outcome = Outcome.UNSCHEDULABLE
+    has_detail = False
     drivers: tuple[str, ...]
     """Sorted names of the missing drivers; the real scheduler reports only one of them."""
 
@@ -206,9 +204,6 @@ class DriverNotInstalled(Cause):
     def subject(self) -> str:
         return f"CSI driver {', '.join(self.drivers)} not installed"
 
-    def detail(self) -> str:
-        return ""
-
 
 class UncountableClaim(Cause):
     """The scheduler cannot check the pod's volumes against the node's volume limit.
@@ -216,12 +211,10 @@ class UncountableClaim(Cause):
     One of the pod's PersistentVolumeClaims does not exist.
     """
 
-    code: ClassVar[str] = "uncountable-claim"
+    code = "uncountable-claim"
+    fixed_sentence = "PersistentVolumeClaim {claim} does not exist, so volumes cannot be counted"
     claim: str
     """The PersistentVolumeClaim's "namespace/name"."""
-
-    def sentence(self) -> str:
-        return f"PersistentVolumeClaim {self.claim} does not exist, so volumes cannot be counted"
 
     def subject(self) -> str:
         return f"claim {self.claim} does not exist"
