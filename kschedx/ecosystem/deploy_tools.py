@@ -137,8 +137,8 @@ def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
     """Detect the tool that deployed an object. `managers` are the names in its managedFields."""
     marks = {**item.metadata.labels, **item.metadata.annotations}
     # Controllers copy a tracking id to other objects: it counts only on the one that it names.
-    own_id = f"/{item.kind_name.partition('.')[0]}:{item.namespace}/{item.name}"
-    if not marks.get(TRACKING_ID, "").endswith(own_id):
+    id_suffix = f"/{item.kind_name.partition('.')[0]}:{item.namespace}/{item.name}"
+    if not marks.get(TRACKING_ID, "").endswith(id_suffix):
         marks.pop(TRACKING_ID, None)
     matching = (each for each in DEPLOY_TOOLS if each.mark in marks or each.manager in managers)
     return next(matching, UNKNOWN)
@@ -206,8 +206,12 @@ def deliverer_of(item: Object, tool: DeployTool, *, eks_add_on: bool = False) ->
     name = marks.get(tool.mark, "")
     namespace = marks.get(RELEASE_NAMESPACE if tool is HELM else f"{tool.mark}space", "")
     if tool is ARGO_CD:  # before 3.0, its mark was the instance label
-        own_id = deploy_tool_of(item, ()) is ARGO_CD
-        name = name.partition(":")[0].replace("_", "/") if own_id else marks.get(_INSTANCE, "")
+        has_tracking_id = deploy_tool_of(item, ()) is ARGO_CD
+        name = (
+            name.partition(":")[0].replace("_", "/")
+            if has_tracking_id
+            else marks.get(_INSTANCE, "")
+        )
     elif name and namespace not in ("", item.namespace):
         name = f"{namespace}/{name}"
     if tool is UNKNOWN or has_option(item, *tool.ignore, tool.create_only):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Sequence, Set
 from functools import cache, partial
+from typing import TypeVar
 
 from kschedx.api.event import Event
 from kschedx.api.meta import Object
@@ -21,6 +22,7 @@ from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload import WorkloadState, state_of
 from kschedx.engine.attempt import Attempt
+from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.scheduler import Scheduler
@@ -51,6 +53,8 @@ from kschedx.explain.situation import (
 from kschedx.fixes.resource_rules import with_resource
 from kschedx.snapshot.snapshot import Snapshot
 from kschedx.snapshot.unknown_fields import UNNAMED
+
+C = TypeVar("C", bound=Cause)
 
 
 class Subject(Record):
@@ -189,6 +193,10 @@ class Evidence(Record, dict=True):
     def left(self) -> tuple[NodeGroup, ...]:
         """The nodes that reject the pod although it may use them; empty if it gets a node."""
         return () if self.attempt.winners else self.funnel.left
+
+    def only_left(self, kind: type[C]) -> dict[str, C]:
+        """Return each node's main cause, if all in `left` have one of this type; otherwise {}."""
+        return self.funnel.common_causes(kind, self.left)
 
     @cached_property
     def _funnel_and_shortage(self) -> tuple[Funnel, Shortage | None]:

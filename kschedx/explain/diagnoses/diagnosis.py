@@ -38,6 +38,7 @@ class BaseDiagnosis(Record, Generic[E]):
     fixed_reason: ClassVar[str]
     """The `reason`, if it needs no evidence. {node} stands for the attribute of that name."""
     fixed_shared_reason: ClassVar[str] = ""
+    fixed_story: ClassVar[tuple[str, ...]] = ()
 
     @classmethod
     def recognize(cls, evidence: E) -> Self | None:
@@ -62,7 +63,7 @@ class BaseDiagnosis(Record, Generic[E]):
 
     def story(self, evidence: E) -> Iterable[Sentence]:
         """Yield up to four sentences that tell how the cause keeps the pod from running."""
-        return ()
+        return map(self.filled, self.fixed_story)
 
     def manual_steps(self, evidence: E) -> Iterable[ManualStep]:
         """Yield advice that no simulation can test, such as installing a driver."""
@@ -118,9 +119,14 @@ class Diagnosis(BaseDiagnosis[Evidence]):
         """Return a node and a resource, such as ("n1", "cpu"), whose users the report lists."""
         return None
 
+    def on_waiting(self, evidence: Evidence) -> str:
+        """Return the sentence on what the pod waits for; empty for the default one."""
+        return self.waiting
+
     def outlook(self, evidence: Evidence) -> Iterable[str]:
         """Yield one to three sentences on whether waiting, preemption or an autoscaler helps."""
-        return [*map(self.filled, self.fixed_outlook)] or default_outlook(evidence, self.waiting)
+        fixed = [self.filled(sentence) for sentence in self.fixed_outlook]
+        return fixed or default_outlook(evidence, self.on_waiting(evidence))
 
     def edits(self, evidence: Evidence) -> Iterable[Edits]:
         """Yield candidate fixes, each a set of edits. The search for fixes tries them first."""

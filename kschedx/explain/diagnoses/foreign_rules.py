@@ -239,7 +239,7 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
     pod, key = evidence.pod, annotation or OPENSHIFT_SELECTOR
     then = ", and recreate the pod" if evidence.exists else ""
     clear = kubectl("annotate", "namespace", pod.namespace, f"{key}=", "--overwrite")
-    delete = [delete_command([pod.key])] if pod.metadata.controller and then else []
+    delete = [delete_command([pod.key])] if pod.metadata.controller and evidence.exists else []
     start = "Set" if annotation else f"If the rule comes from {OPENSHIFT_DEFAULT}, set"
     return ManualStep(
         f"{start} the annotation {key} to an empty text{then}.",

@@ -25,7 +25,7 @@ from kschedx.explain.diagnoses.neighbours.scope import (
 )
 from kschedx.explain.diagnoses.storage.claims import out_of_reach
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import default_outlook, name_pods, why_no_preemption
+from kschedx.explain.forecasts.outlook import name_pods, why_no_preemption
 from kschedx.explain.leads.waits import finalizer_needs
 from kschedx.explain.needs import RETRY_SECONDS, Need
 from kschedx.explain.rejections.funnel_rows import group_sentence, node_sentences
@@ -152,9 +152,9 @@ class RolloutStuck(Diagnosis):
     def needs_funnel(self, evidence: Evidence) -> bool:
         return len(evidence.funnel.left) > 1
 
-    def outlook(self, evidence: Evidence) -> Iterable[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         waiting = "Waiting helps only if pods of other workloads end, and leave enough room."
-        return default_outlook(evidence, waiting if self._others_hold_room(evidence) else "")
+        return waiting if self._others_hold_room(evidence) else ""
 
     def _others_hold_room(self, evidence: Evidence) -> bool:
         """Return whether a node would have room beside the old pods, if other pods ended."""

@@ -214,7 +214,7 @@ def _why_no_victims(evidence: Evidence) -> str:
         return "evicting all pods of lower priority would not be enough"
     nodes = [node for node in preemption.no_victims if node in left]
     if not nodes:
-        in_use = evidence.situation is Situation.FULL_NOW and evidence.funnel.only_left(NoDevices)
+        in_use = evidence.situation is Situation.FULL_NOW and evidence.only_left(NoDevices)
         return "it never takes devices from running pods" if in_use else ""
     is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_in(Pod)
     if is_assumed and "No preemption victims" not in evidence.agreement.recorded:

@@ -409,8 +409,9 @@ class AdmissionFixSearch:
         if not (after.alone or unknown) and (not after.waits or after.admitted_later):
             return _admission(after)
         if after.alone and not diagnosis.lasting and (after.now or not after.waits):
-            but = f", but {after.fit.reason}" if after.fit and after.fit.unplaced else ""
-            return f"The queue can then admit it{but}", not but
+            if after.fit and after.fit.unplaced:
+                return f"The queue can then admit it, but {after.fit.reason}", False
+            return "The queue can then admit it", True
         if _is_repair(change.made.code) or (self.diagnosis.lasting and not diagnosis.lasting):
             still = "That removes this obstacle, and the rest is not checked"
             start = still if unknown else "It then still waits"
@@ -479,7 +480,7 @@ def _admission(after: AdmissionEvidence) -> tuple[str, bool]:
     if fit.unplaced is None:
         return f"{gets}, and {agree(count, 'the pod fits a node', 'the pods fit the nodes')}", True
     rescue = f". {capitalized(fit.rescue)}" if fit.rescue else ""
-    return f"{gets}, but {fit.reason}{rescue}", bool(rescue)
+    return f"{gets}, but {fit.reason}{rescue}", bool(fit.rescue)
 
 
 def _is_repair(code: str) -> bool:

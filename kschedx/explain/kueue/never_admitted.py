@@ -139,6 +139,7 @@ class QueueInactive(AdmissionDiagnosis):
     helps = "The queue's administrator has to repair the queue."
     fixed_reason = "{cause}"
     lasting = True
+    fixed_story = ("{detail}",)
 
     cause: str
     detail: str = ""
@@ -161,9 +162,6 @@ class QueueInactive(AdmissionDiagnosis):
         if evidence.queue.spec.namespace_selector is None:
             detail = "The queue has no namespaceSelector, which means no namespace at all."
         return cls(f"{queue} does not accept namespace {evidence.namespace}", detail)
-
-    def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
-        yield self.detail
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         if evidence.verdict.obstacle is Obstacle.NO_CLUSTER_QUEUE:
@@ -190,6 +188,7 @@ class InvalidRequests(AdmissionDiagnosis):
     code = "invalid-requests"
     helps = "Correct the requests and limits, and create the workload again."
     lasting = True
+    fixed_story = ("Kueue checks this after it has filled in the defaults of the namespace.",)
 
     resources: tuple[str, ...]
     bound: str
@@ -203,9 +202,6 @@ class InvalidRequests(AdmissionDiagnosis):
         bounds = {"limits": "above its limit", "max": "above the maximum of a LimitRange"}
         bound = bounds.get(self.bound, "below the minimum of a LimitRange")
         return f"its {few_names(self.resources)} is {bound}"
-
-    def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
-        yield "Kueue checks this after it has filled in the defaults of the namespace."
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         action = f"Have its owner recreate it with valid amounts of {few_names(self.resources)}."

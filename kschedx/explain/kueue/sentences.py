@@ -154,7 +154,7 @@ def limits(evidence: AdmissionEvidence) -> Iterator[str]:
         lenders = sum(bool(each.lent) for each in evidence.accounts(shortfall).values())
         part = unit.number(account.lent) if lenders == 1 else "from the rest"  # Kueue pools it
         lent = f", and has lent {part}" if account.lent else ""
-        yield f"{quota}{',' if lent else ' and'} uses {unit.number(account.used)}{lent}."
+        yield f"{quota}{',' if account.lent else ' and'} uses {unit.number(account.used)}{lent}."
     if not cohort:
         return
     limit, used = account.borrowing_limit, account.used if isinstance(shortfall, QuotaInUse) else 0

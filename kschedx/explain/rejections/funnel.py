@@ -190,14 +190,10 @@ class Funnel(Record, dict=True):
             if isinstance(cause, kind)
         }
 
-    def only_left(self, kind: type[C]) -> dict[str, C]:
-        """Return each node's main cause, if all nodes that the pod may use reject it alike.
-
-        The causes must all have the type `kind`, such as UntoleratedTaint. Otherwise return {}. The
-        nodes are those in `left`.
-        """
-        alike = all(isinstance(group.cause, kind) for group in self.left)
-        return self.causes(kind, self.left) if alike else {}
+    def common_causes(self, kind: type[C], groups: Sequence[NodeGroup]) -> dict[str, C]:
+        """Return each node's main cause, if that of every group has this type; otherwise {}."""
+        alike = all(isinstance(group.cause, kind) for group in groups)
+        return self.causes(kind, groups) if alike else {}
 
 
 _MIN_FULL_PER_UNAVAILABLE: Final = 8

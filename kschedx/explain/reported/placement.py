@@ -11,12 +11,10 @@ from kschedx.api.quantity import PODS
 from kschedx.api.record import Record, replace
 from kschedx.api.storage import (
     SELECTED_NODE,
-    WAIT_FOR_FIRST_CONSUMER,
     PersistentVolumeClaim,
-    StorageClass,
 )
 from kschedx.cluster.attachments import AttachedElsewhere
-from kschedx.cluster.claims import claim_name, class_of
+from kschedx.cluster.claims import claim_name
 from kschedx.cluster.clock import Calendar
 from kschedx.cluster.events import Reported, events_of, is_echo, is_refuted
 from kschedx.cluster.health import container_origin
@@ -25,6 +23,7 @@ from kschedx.cluster.ownership import Owner, owner_of, pods_by_owner, template_o
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import TerminatingPod
 from kschedx.cluster.views import ClusterView
+from kschedx.cluster.workload_progress import waits_for_first_pod
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.kubelet import (
     IMAGE_ERRORS,
@@ -194,12 +193,9 @@ def _setback(events: Sequence[Reported]) -> Reported | None:
 def _awaits_scheduler(key: str, snapshot: Snapshot) -> bool:
     """Return whether the claim is not bound until the scheduler chooses a node."""
     claim = snapshot.get(PersistentVolumeClaim, key)
-    if claim is None or claim.spec.volume_name or SELECTED_NODE in claim.metadata.annotations:
+    if claim is None or SELECTED_NODE in claim.metadata.annotations:
         return False
-    storage_class = snapshot.get(StorageClass, class_of(claim))
-    return (
-        storage_class is not None and storage_class.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
-    )
+    return waits_for_first_pod(claim, snapshot)
 
 
 class Placement(Record):

@@ -245,7 +245,7 @@ class RequestOrigin(Record):
                 f"default of {self.actor}, which is {after}."
             )
         before = f" from {unit.number(self.before)}" if self.before else ""
-        verb = "raised" if before else "set"
+        verb = "raised" if self.before else "set"
         return as_sentence(
             f"{self.actor} {verb} the {unit.resource} request of container "
             f"{self.container}{before} to {after}"

@@ -16,7 +16,6 @@ from kschedx.explain.forecasts.outlook import (
     NOTHING_HELPS,
     controller_need,
     controller_outlook,
-    default_outlook,
 )
 from kschedx.explain.needs import Need
 from kschedx.explain.remark import Remark, remark
@@ -218,8 +217,7 @@ class DevicesOutOfReach(Diagnosis):
 
     @classmethod
     def recognize(cls, evidence: Evidence) -> Self | None:
-        causes = evidence.funnel.only_left(devices.DevicesElsewhere)
-        cause = None if evidence.attempt.winners else next(iter(causes.values()), None)
+        cause = next(iter(evidence.only_left(devices.DevicesElsewhere).values()), None)
         return None if cause is None else cls(cause.claim, cause.where, cause.pods)
 
     def reason(self, evidence: Evidence) -> str:
@@ -232,11 +230,11 @@ class DevicesOutOfReach(Diagnosis):
             use = agree(len(self.pods), "uses", "use")
             yield f"The claim keeps them while {few_names(self.pods)} {use} it."
 
-    def outlook(self, evidence: Evidence) -> Iterable[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         if self.pods:
-            return default_outlook(evidence, "It waits until no other pod uses the claim.")
-        freed = f"the scheduler frees the devices of {evidence.name(self.claim)} and retries"
-        return default_outlook(evidence, f"Waiting may help: {freed}.")
+            return "It waits until no other pod uses the claim."
+        claim = evidence.name(self.claim)
+        return f"Waiting may help: the scheduler frees the devices of {claim} and retries."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.pods:
@@ -259,8 +257,13 @@ _STEPS: Final = {
     devices.OptionalOperationsMissing.code: "Upgrade the kubelets of the nodes with the devices.",
 }
 """The advice for each type of cause. For any other type, the advice is to correct the claim."""
-_RETRIED: Final = (devices.LeftoverClaim.code, devices.DeviceNotReady.code)
-"""The causes after which the scheduler releases the claim's devices and starts again."""
+_RETRIES: Final = "The scheduler releases the claim and tries again."
+_WAITING: Final = {
+    devices.LeftoverClaim.code: _RETRIES,
+    devices.DeviceNotReady.code: _RETRIES,
+    devices.PoolBlocksAll.code: "It waits until the driver has published the pool.",
+}
+"""What the pod waits for, for the causes that can end by themselves."""
 
 
 class DeviceClaimUnusable(Diagnosis):
@@ -297,12 +300,8 @@ class DeviceClaimUnusable(Diagnosis):
             yield as_sentence(text)
         yield "The pod gets no node without the devices of that claim."
 
-    def outlook(self, evidence: Evidence) -> Iterable[str]:
-        if self.cause in _RETRIED:
-            return default_outlook(evidence, "The scheduler releases the claim and tries again.")
-        if self.cause == devices.PoolBlocksAll.code:
-            return default_outlook(evidence, "It waits until the driver has published the pool.")
-        return default_outlook(evidence)
+    def on_waiting(self, evidence: Evidence) -> str:
+        return _WAITING.get(self.cause, "")
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         namespace, _, name = self.claim.partition("/")
@@ -318,7 +317,7 @@ class DeviceClaimUnusable(Diagnosis):
 def _cause(evidence: Evidence) -> devices.DeviceClaimCause | None:
     if evidence.attempt.winners:
         return None
-    left = evidence.funnel.only_left(devices.DeviceClaimCause).values()
+    left = evidence.only_left(devices.DeviceClaimCause).values()
     on_nodes = (cause for cause in left if not isinstance(cause, devices.DevicesElsewhere))
     causes = (*early_causes(evidence)[:1], evidence.attempt.error_cause, *on_nodes)
     return next((cause for cause in causes if isinstance(cause, devices.DeviceClaimCause)), None)
@@ -337,6 +336,7 @@ class DeviceClaimFull(Diagnosis):
     code = "device-claim-full"
     helps = "Spread the pods over several claims."
     fixed_outlook = ("It waits until one of these pods ends. Preemption cannot help.",)
+    fixed_story = ("The pod fits a node, but the API server would refuse to add it to the claim.",)
 
     claim: str
 
@@ -355,9 +355,6 @@ class DeviceClaimFull(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         claim = evidence.name(self.claim)
         return f"its claim {claim} is already used by {_MAX_PODS_PER_CLAIM} pods, the maximum"
-
-    def story(self, evidence: Evidence) -> Iterator[str]:
-        yield "The pod fits a node, but the API server would refuse to add it to the claim."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep("Create a second claim for the further pods.", approach=Approach.JOIN)

@@ -32,7 +32,6 @@ from kschedx.engine.causes.device_findings import (
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import default_outlook
 from kschedx.explain.leads.actors import ActorState
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
@@ -57,9 +56,7 @@ class DeviceShortage(Record):
     @classmethod
     def of(cls, evidence: Evidence) -> Self | None:
         """Return the shortage; None unless every node that the pod could use lacks devices."""
-        if evidence.attempt.winners:
-            return None
-        causes = evidence.funnel.only_left(devices.TooFewDevices)
+        causes = evidence.only_left(devices.TooFewDevices)
         if not causes:
             return None
         node, cause = min(causes.items(), key=lambda item: _distance(item[1]))
@@ -116,7 +113,7 @@ def no_node(evidence: Evidence) -> str:
 
 def search_sentence(evidence: Evidence) -> Iterator[str]:
     """Yield a sentence if the scheduler's search for devices exceeds its time limit."""
-    for cause in list(evidence.funnel.only_left(devices.SearchTooLong).values())[:1]:
+    for cause in list(evidence.only_left(devices.SearchTooLong).values())[:1]:
         limit = format_count(cause.limit_seconds, "second")
         yield f"The scheduler gives up its search for devices after {limit}."
 
@@ -214,7 +211,7 @@ class NoDevicesPublished(Diagnosis):
         return f"{no_node(evidence)} has devices of class {self.device_class}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
-        causes = evidence.funnel.only_left(devices.TooFewDevices)
+        causes = evidence.only_left(devices.TooFewDevices)
         pools = [
             (node, pool)
             for node, cause in causes.items()
@@ -235,11 +232,10 @@ class NoDevicesPublished(Diagnosis):
     def needs(self, evidence: Evidence) -> Iterable[Need]:
         return _needed_drivers(evidence)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        causes = evidence.funnel.only_left(devices.TooFewDevices).values()
+    def on_waiting(self, evidence: Evidence) -> str:
+        causes = evidence.only_left(devices.TooFewDevices).values()
         partial = any(pool.slices < pool.expected for cause in causes for pool in cause.pools)
-        waiting = "It waits until the driver has published the whole pool." if partial else ""
-        return default_outlook(evidence, waiting)
+        return "It waits until the driver has published the whole pool." if partial else ""
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         driver = few_names(self.drivers) or f"of class {self.device_class}"
@@ -405,11 +401,8 @@ class UnsuitableDevices(Diagnosis):
     def needs_funnel(self, evidence: Evidence) -> bool:
         return any(not isinstance(g.cause, devices.TooFewDevices) for g in evidence.funnel.groups)
 
-    def outlook(self, evidence: Evidence) -> Iterable[str]:
-        is_tainted = self.obstacle == Tainted.code
-        return default_outlook(
-            evidence, "It waits until the taint is removed." if is_tainted else ""
-        )
+    def on_waiting(self, evidence: Evidence) -> str:
+        return "It waits until the taint is removed." if self.obstacle == Tainted.code else ""
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         slices = kubectl("get", "resourceslices", "-o", "yaml")

@@ -248,9 +248,6 @@ class MissingConfiguration(PlacedDiagnosis):
             return f"{self._object()} lacks {f'the key {self.key}' if self.key else 'a key'}"
         return f"{self._object()} does not exist"
 
-    def story(self, evidence: Evidence) -> Iterator[Sentence]:
-        yield report_sentence(evidence)
-
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if "/" not in self.name:
             missing = ("key", self.key) if self.lacks_key else (self.kind, self.name)
@@ -419,9 +416,6 @@ class ContainerNotCreated(PlacedDiagnosis):
 
     def reason(self, evidence: Evidence) -> str:
         return failure_clause(f"the kubelet cannot start its container {self.container}", evidence)
-
-    def story(self, evidence: Evidence) -> Iterator[Sentence]:
-        yield report_sentence(evidence)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield replace(advice_step(CONTAINER_ADVICE, evidence), approach=Approach.CORRECT)

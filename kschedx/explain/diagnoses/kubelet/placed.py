@@ -5,7 +5,7 @@ from typing import Any, Final, Self
 
 from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.events import Reported, events_of
-from kschedx.cluster.statements import Origin, Statement
+from kschedx.cluster.statements import Origin, Sentence, Statement
 from kschedx.ecosystem.start_failures import IN_POD, PULL_ADVICE, Advice
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
@@ -43,9 +43,8 @@ class PlacedDiagnosis(Diagnosis):
         progress = progress_of(evidence)
         return progress.symptom.source if progress.symptom else Origin.of(evidence.pod, "status")
 
-    def on_waiting(self, evidence: Evidence) -> str:
-        """Return a sentence on whether waiting helps."""
-        return self.waiting
+    def story(self, evidence: Evidence) -> Iterable[Sentence]:
+        return (report_sentence(evidence),)
 
     def outlook(self, evidence: Evidence) -> Iterable[str]:
         return self.fixed_outlook or (self.on_waiting(evidence), HAS_A_NODE)

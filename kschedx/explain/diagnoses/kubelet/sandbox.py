@@ -1,6 +1,6 @@
 """The diagnoses for a pod whose volumes, sandbox or network the kubelet cannot set up."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Final, Self
 
 from kschedx.api.words import format_count, noun_and_names
@@ -33,6 +33,12 @@ from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 
 
+def _setback(progress: StartProgress, reasons: Collection[str]) -> Reported | None:
+    """Return the event that holds the pod up, if it has one of these reasons and lasts."""
+    event = progress.setback
+    return None if event is None or event.reason not in reasons or progress.normal else event
+
+
 class VolumeNotMounted(PlacedDiagnosis):
     """The pod has a node, but one of its volumes cannot be attached to it or mounted."""
 
@@ -46,10 +52,8 @@ class VolumeNotMounted(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        event = progress.setback
-        if event is None or event.reason not in VOLUME_EVENTS or progress.normal:
-            return None
-        return cls(evidence.pod.spec.node_name, event.reason, phrase_of(event))
+        event = _setback(progress, VOLUME_EVENTS)
+        return cls(evidence.pod.spec.node_name, event.reason, phrase_of(event)) if event else None
 
     def reason(self, evidence: Evidence) -> str:
         verb = "attached" if self.event == "FailedAttachVolume" else "mounted"
@@ -110,10 +114,8 @@ class NoIpAddress(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        event = progress.setback
-        if event is None or event.reason not in SANDBOX_EVENTS or progress.normal:
-            return None
-        if event.meaning is not Meaning.NO_IP_ADDRESS:
+        event = _setback(progress, SANDBOX_EVENTS)
+        if event is None or event.meaning is not Meaning.NO_IP_ADDRESS:
             return None
         name, phrase = evidence.pod.spec.node_name, phrase_of(event)
         plugin, node = ADDRESS_PLUGINS.get(phrase), evidence.cluster.nodes.get(name)
@@ -163,10 +165,8 @@ class SandboxNotCreated(PlacedDiagnosis):
 
     @classmethod
     def of(cls, progress: StartProgress, evidence: Evidence) -> Self | None:
-        event = progress.setback
-        if event is None or event.reason not in SANDBOX_EVENTS or progress.normal:
-            return None
-        return cls(evidence.pod.spec.node_name, event.reason, phrase_of(event))
+        event = _setback(progress, SANDBOX_EVENTS)
+        return cls(evidence.pod.spec.node_name, event.reason, phrase_of(event)) if event else None
 
     def reason(self, evidence: Evidence) -> str:
         if self.event == "FailedPrepareDynamicResources":
@@ -176,9 +176,6 @@ class SandboxNotCreated(PlacedDiagnosis):
         is_network = self.event == "NetworkNotReady" or symptom_of(evidence).phrase(*_OF_NETWORK)
         what = "set up its network" if is_network else "create its sandbox"
         return failure_clause(f"the kubelet cannot {what}", evidence)
-
-    def story(self, evidence: Evidence) -> Iterator[Sentence]:
-        yield report_sentence(evidence)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         event = symptom_of(evidence)

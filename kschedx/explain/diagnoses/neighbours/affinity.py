@@ -30,7 +30,6 @@ from kschedx.explain.diagnoses.neighbours.scope import (
 )
 from kschedx.explain.diagnoses.nodes.labels import correction_of, unmet_labels
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import default_outlook
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.rejections.funnel_rows import node_sentences, obstacle
 from kschedx.explain.remark import Remark, remark
@@ -84,9 +83,9 @@ class PartnerPending(Diagnosis):
                 "so neither can be first."
             )
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        waiting = f"Waiting helps once {few_names(self.partners, 'or')} has a node."
-        return default_outlook(evidence, "" if self.mutual else waiting)
+    def on_waiting(self, evidence: Evidence) -> str:
+        partners = few_names(self.partners, "or")
+        return "" if self.mutual else f"Waiting helps once {partners} has a node."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         partner = self.partners[0]

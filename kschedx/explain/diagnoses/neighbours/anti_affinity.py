@@ -29,7 +29,6 @@ from kschedx.explain.diagnoses.neighbours.scope import (
     with_labels,
 )
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import default_outlook
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.edits.edit import Approach, Edits
@@ -364,11 +363,11 @@ class HostPortInUse(Diagnosis):
     def needs_funnel(self, evidence: Evidence) -> bool:
         return sum(group.stage is not Stage.PINNED for group in evidence.funnel.groups) > 1
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         pods = pods_named(self.holders, evidence)
         may_end = any(pod.spec.restart_policy in ("Never", "OnFailure") for pod in pods)
         lasting = evidence.what_if.after_terminating is None and not may_end
-        return default_outlook(evidence, "It waits until the port is free." if lasting else "")
+        return "It waits until the port is free." if lasting else ""
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         pods = pods_named(self.holders, evidence)

@@ -37,7 +37,6 @@ from kschedx.explain.diagnoses.scheduler.usual_steps import (
     usual_steps,
 )
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import default_outlook
 from kschedx.explain.rejections.funnel import Stage, without_nodes
 from kschedx.explain.rejections.funnel_rows import phrase, requirement_words
 from kschedx.explain.remark import Remark, remark
@@ -60,7 +59,7 @@ def mismatches(evidence: Evidence) -> dict[str, NodeAffinityMismatch]:
     Nodes that an earlier check has excluded, such as the volume check, are left out. The result is
     empty if any of the remaining nodes matches.
     """
-    return {} if evidence.attempt.winners else evidence.funnel.only_left(NodeAffinityMismatch)
+    return evidence.only_left(NodeAffinityMismatch)
 
 
 def unmet_everywhere(causes: dict[str, NodeAffinityMismatch]) -> list[FailedRequirement]:
@@ -175,6 +174,7 @@ class InvalidComparison(Diagnosis):
     code = "invalid-comparison"
     helps = "Compare with an integer, or list the accepted values with In."
     fixed_reason = "its node affinity {key} {operator} {value} can match no node"
+    fixed_story = ("{operator} compares integers, and {value} is not an integer.",)
 
     key: str
     operator: str
@@ -184,9 +184,6 @@ class InvalidComparison(Diagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         invalid = next(_invalid_comparisons(evidence.pod), None)
         return cls(*invalid) if invalid is not None and mismatches(evidence) else None
-
-    def story(self, evidence: Evidence) -> Iterator[str]:
-        yield f"{self.operator} compares integers, and {self.value} is not an integer."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
@@ -499,9 +496,8 @@ class NamedNodeMissing(Diagnosis):
         yield f"The pod names {agree(len(self.names), 'that node', 'these nodes')} {how}."
         yield f"The cluster has {few_names(list(evidence.cluster.nodes))}."
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        waiting = f"Waiting helps only if {few_names(self.names, 'or')} joins the cluster."
-        return default_outlook(evidence, waiting)
+    def on_waiting(self, evidence: Evidence) -> str:
+        return f"Waiting helps only if {few_names(self.names, 'or')} joins the cluster."
 
     def allows(self, edits: Edits) -> bool:
         return not self.left_over and super().allows(edits)

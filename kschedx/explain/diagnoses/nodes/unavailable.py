@@ -37,7 +37,7 @@ from kschedx.explain.diagnoses.nodes.state import (
 )
 from kschedx.explain.diagnoses.nodes.taints import tainted_nodes
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.outlook import default_outlook, name_pods
+from kschedx.explain.forecasts.outlook import name_pods
 from kschedx.explain.leads.actors import Actor, ActorState
 from kschedx.explain.leads.blame import check_step
 from kschedx.explain.needs import AGENT_SECONDS, Need, NeedKind
@@ -86,12 +86,13 @@ class DrainHeldUp(NodeStateDiagnosis):
                 if not is_one_per_node(view.pod) and not view.terminating
             ]
             if pods and all(map(index.of, pods)):
-                pod_keys = index.of(evidence.pod)
+                budgets_of_pod = index.of(evidence.pod)
                 budget = min(
-                    (k for pod in pods for k in index.of(pod)), key=lambda k: k not in pod_keys
+                    (k for pod in pods for k in index.of(pod)),
+                    key=lambda k: k not in budgets_of_pod,
                 )
                 held = tuple(pod.key for pod in pods if budget in index.of(pod))
-                return cls((node,), budget, held, budget in pod_keys)
+                return cls((node,), budget, held, budget in budgets_of_pod)
         return None
 
     def reason(self, evidence: Evidence) -> str:
@@ -107,11 +108,10 @@ class DrainHeldUp(NodeStateDiagnosis):
             )
         yield from self.on_other_nodes(evidence)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
-        waiting = f"It waits until the drain ends and {self.names} is uncordoned or replaced."
+    def on_waiting(self, evidence: Evidence) -> str:
         if self.waits_for_pod:
-            waiting = "Waiting will not help."
-        return default_outlook(evidence, waiting)
+            return "Waiting will not help."
+        return f"It waits until the drain ends and {self.names} is uncordoned or replaced."
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         """Propose adding a node. Unlike uncordoning the old node, this lets its drain continue."""
@@ -188,10 +188,10 @@ class UnhealthyNodes(NodeStateDiagnosis):
             yield f"{self.agree('It', 'One node')} has only just joined."
         yield from self.on_other_nodes(evidence)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         which = self.agree(self.nodes[0], "one of these nodes")
         until = "is ready" if self._is_new(evidence) else "has recovered"
-        return default_outlook(evidence, f"It waits until {which} {until}.")
+        return f"It waits until {which} {until}."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not self._is_new(evidence):
@@ -345,10 +345,10 @@ class NoNetworkPlugin(NodeStateDiagnosis):
             )
         yield from self.on_other_nodes(evidence)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         may_install = self._actor(evidence).is_asker or self._may_install(evidence)
         forever = ", so forever if it is the installer" if may_install else ""
-        return default_outlook(evidence, f"It waits until a network plugin works{forever}.")
+        return f"It waits until a network plugin works{forever}."
 
     def allows(self, edits: Edits) -> bool:
         """Veto a new node, unless the plugin works on some node."""
@@ -441,10 +441,9 @@ class StartupTaint(NodeStateDiagnosis):
             yield f"{which} joined {format_duration(self.node_age_seconds)} ago."
         yield from self.on_other_nodes(evidence)
 
-    def outlook(self, evidence: Evidence) -> Iterator[str]:
+    def on_waiting(self, evidence: Evidence) -> str:
         new = f"If {self.agree('the node is', 'the nodes are')} new, this ends in a few minutes."
-        waiting = "Waiting has not helped so far." if self._need.overdue else new
-        return default_outlook(evidence, waiting)
+        return "Waiting has not helped so far." if self._need.overdue else new
 
     def allows(self, edits: Edits) -> bool:
         """Veto adding a node if the new node would be stuck with the same startup taint."""

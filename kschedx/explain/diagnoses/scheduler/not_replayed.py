@@ -20,7 +20,13 @@ from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import (
     recorded_origin,
 )
-from kschedx.explain.diagnoses.scheduler.shown_states import ShownState, held_states, unready_nodes
+from kschedx.explain.diagnoses.scheduler.shown_states import (
+    ShownState,
+    gated,
+    nominated,
+    unready_nodes,
+    untried,
+)
 from kschedx.explain.diagnoses.scheduler.usual_steps import (
     CLAIM_REASON,
     beyond_every_node,
@@ -207,7 +213,7 @@ class FieldsNotRead(NotReplayed):
 def shown_state(evidence: Evidence) -> ShownState | None:
     """Return the first state that a text shows about a Pending pod."""
     is_asked = evidence.pod.pending and evidence.snapshot.unknown
-    finders = (held_states, shown_claims, unready_nodes) if is_asked else ()
+    finders = (nominated, gated, untried, shown_claims, unready_nodes) if is_asked else ()
     return next((state for find in finders for state in find(evidence)), None)
 
 

@@ -129,8 +129,8 @@ def unsupported_by_fargate(evidence: Evidence) -> Iterator[str]:
         f"{pod.namespace}/{claim_name(pod, pod_volume)}" for pod_volume in pod.spec.volumes
     ):
         claim, volume = snapshot.get(PersistentVolumeClaim, key), volume_of(key, snapshot)
-        own_class = snapshot.get(StorageClass, class_of(claim)) if claim is not None else None
-        driver = own_class.provisioner if own_class is not None and volume is None else ""
+        storage_class = snapshot.get(StorageClass, class_of(claim)) if claim is not None else None
+        driver = storage_class.provisioner if storage_class is not None and volume is None else ""
         if volume is not None and volume.spec.csi is not None:
             driver = volume.spec.csi.driver
         # Volumes that someone creates by hand may well be EFS.

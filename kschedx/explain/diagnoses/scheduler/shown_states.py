@@ -26,18 +26,13 @@ class ShownState(NamedTuple):
     origin: Origin | None = None
 
 
-def held_states(evidence: Evidence) -> Iterator[ShownState]:
-    """Yield the states in which no message of the scheduler tells why the pod waits now."""
-    for find in (_nominated, _gated, _untried):
-        yield from find(evidence)
-
-
 def _field(evidence: Evidence, path: str) -> str:
     pod = evidence.pod
     return kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", f"jsonpath={{.{path}}}")
 
 
-def _nominated(evidence: Evidence) -> Iterator[ShownState]:
+def nominated(evidence: Evidence) -> Iterator[ShownState]:
+    """Tell of the node that the scheduler has nominated for the pod."""
     pod = evidence.pod
     if not (node := pod.status.nominated_node_name) or pod.spec.node_name:
         return
@@ -49,7 +44,8 @@ def _nominated(evidence: Evidence) -> Iterator[ShownState]:
     yield ShownState(why, (), (wait,), Origin.of(pod, unknown.NOMINATED))
 
 
-def _gated(evidence: Evidence) -> Iterator[ShownState]:
+def gated(evidence: Evidence) -> Iterator[ShownState]:
+    """Tell that a scheduling gate holds the pod."""
     condition = evidence.pod.condition("PodScheduled")
     if condition is not None and condition.reason == "SchedulingGated":
         action = "Look up its gates, and check the program that should remove them."
@@ -59,7 +55,8 @@ def _gated(evidence: Evidence) -> Iterator[ShownState]:
         yield ShownState("a scheduling gate holds it", story, (step,), origin)
 
 
-def _untried(evidence: Evidence) -> Iterator[ShownState]:
+def untried(evidence: Evidence) -> Iterator[ShownState]:
+    """Tell that no scheduler has tried the pod."""
     pod, lacks = evidence.pod, evidence.snapshot.unknown_of(evidence.pod)
     if pod.spec.node_name or pod.status.conditions or not lacks or unknown.CONDITIONS in lacks:
         return

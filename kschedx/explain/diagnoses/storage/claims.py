@@ -177,8 +177,7 @@ def on_usable_nodes(evidence: Evidence, kind: type[C]) -> dict[str, C]:
     """
     left = evidence.left if evidence.pod.spec.volumes else ()
     groups = [group for group in left if group.stage is not Stage.STATE]
-    alike = all(isinstance(group.cause, kind) for group in groups)
-    return evidence.funnel.causes(kind, groups) if groups and alike else {}
+    return evidence.funnel.common_causes(kind, groups) if groups else {}
 
 
 def other_groups(evidence: Evidence, excluded: Mapping[str, Cause]) -> list[NodeGroup]:

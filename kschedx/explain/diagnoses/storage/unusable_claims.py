@@ -10,7 +10,6 @@ from kschedx.api.record import replace
 from kschedx.api.similar import meant_name
 from kschedx.api.storage import (
     SELECTED_NODE,
-    WAIT_FOR_FIRST_CONSUMER,
     PersistentVolume,
     PersistentVolumeClaim,
     StorageClass,
@@ -21,7 +20,7 @@ from kschedx.cluster.claims import class_of, volume_of
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.quotas import claim_refusals
-from kschedx.cluster.workload_progress import CONTROLLER_MANAGER
+from kschedx.cluster.workload_progress import CONTROLLER_MANAGER, waits_for_first_pod
 from kschedx.engine.causes.claims import (
     BoundVolumeMissing,
     ClaimBeingDeleted,
@@ -178,10 +177,10 @@ class ClaimMissing(ClassDiagnosis):
 
     def _similar(self, evidence: Evidence) -> str:
         """Return the name of a claim that the pod may have misspelled, or "" if there is none."""
-        by_key = dict(claims_of(evidence.pod, evidence.snapshot))
+        mounted = dict(claims_of(evidence.pod, evidence.snapshot))
         claims = evidence.snapshot.all(PersistentVolumeClaim).items()
         others = (
-            c for key, c in claims if key not in by_key and c.namespace == evidence.pod.namespace
+            c for key, c in claims if key not in mounted and c.namespace == evidence.pod.namespace
         )
         return meant_name(self.name, (claim.name for claim in others))
 
@@ -430,6 +429,11 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
     helps = "Select the node with a nodeSelector on kubernetes.io/hostname instead of nodeName."
     fixed_reason = "its claim {name} gets no volume, because the pod sets nodeName"
     fixed_shared_reason = "sets nodeName, so its claim gets no volume"
+    fixed_story = (
+        "StorageClass {storage_class} binds a claim only when the scheduler "
+        "chooses a node (WaitForFirstConsumer).",
+        "A pod with nodeName bypasses the scheduler.",
+    )
 
     storage_class: str
 
@@ -465,13 +469,6 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
     def state(self, evidence: Evidence) -> str:
         return f"cannot start on {evidence.pod.spec.node_name}"
 
-    def story(self, evidence: Evidence) -> Iterator[str]:
-        yield (
-            f"StorageClass {self.storage_class} binds a claim only when the scheduler "
-            "chooses a node (WaitForFirstConsumer)."
-        )
-        yield "A pod with nodeName bypasses the scheduler."
-
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         node = evidence.cluster.nodes.get(name := evidence.pod.spec.node_name)
         host = node.labels.get(HOSTNAME, name) if node is not None else name
@@ -486,7 +483,5 @@ def _unbound(evidence: Evidence) -> Iterator[tuple[PersistentVolumeClaim, Storag
     if not pod.spec.node_name or pod.status.phase != "Pending":
         return
     for _, claim in claims_of(pod, snapshot):
-        found = snapshot.get(StorageClass, class_of(claim))
-        is_late = found and found.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
-        if found and is_late and not claim.spec.volume_name:
-            yield claim, found
+        if waits_for_first_pod(claim, snapshot):
+            yield claim, snapshot.all(StorageClass)[class_of(claim)]

@@ -357,6 +357,9 @@ class PodNameTaken(WorkloadDiagnosis):
     code = "pod-name-taken"
     helps = "Let that pod finish terminating, or delete it."
     is_fault = True
+    fixed_story = (
+        "A StatefulSet needs that very name, and creates its pod once the other one is gone.",
+    )
 
     pod: str
     """The other pod, as "namespace/name"."""
@@ -378,9 +381,6 @@ class PodNameTaken(WorkloadDiagnosis):
         other = evidence.snapshot.all(Pod)[self.pod]
         state = "is still terminating" if other.terminating else "still exists"
         return f"pod {other.name} of an earlier StatefulSet with that name {state}"
-
-    def story(self, evidence: Evidence) -> Iterator[Sentence]:
-        yield "A StatefulSet needs that very name, and creates its pod once the other one is gone."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         other = evidence.snapshot.all(Pod)[self.pod]
