@@ -120,6 +120,25 @@ def introduced(words: str, clauses: Sequence[str]) -> tuple[str, ...]:
     return f"{words} {clauses[0]}", *clauses[1:]
 
 
+class AnyClaimCause(Cause):
+    """Base class of the causes that concern one claim of the pod, for a volume or for devices."""
+
+    claim_kind: ClassVar[str]
+
+    claim: str
+    """The claim's "namespace/name"."""
+
+    def describe(self, claim: str) -> str:
+        """Return the cause's sentence, in which the claim is called `claim`."""
+        return self.fixed_sentence.format_map(self.facts() | {"claim": claim})
+
+    def sentence(self) -> str:
+        return self.describe(f"{self.claim_kind} {self.claim}")
+
+    def subject(self) -> str:
+        return self.describe(f"claim {self.claim}")
+
+
 class SnapshotLacks(Cause):
     """The snapshot lacks a kind of object that a scheduling rule needs."""
 

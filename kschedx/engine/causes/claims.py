@@ -5,24 +5,13 @@ from typing import Self
 
 from kschedx.api.quantity import STORAGE, show_bytes, show_each
 from kschedx.api.selectors import NodeTerm, show_node_term
-from kschedx.engine.causes.cause import Cause
+from kschedx.engine.causes.cause import AnyClaimCause, Cause
 
 
-class ClaimCause(Cause):
+class ClaimCause(AnyClaimCause):
     """Base class of the causes that concern one PersistentVolumeClaim of the pod."""
 
-    claim: str
-    """The PersistentVolumeClaim's "namespace/name"."""
-
-    def describe(self, claim: str) -> str:
-        """Return the cause's sentence, in which the claim is called `claim`."""
-        return self.fixed_sentence.format_map(self.facts() | {"claim": claim})
-
-    def sentence(self) -> str:
-        return self.describe(f"PersistentVolumeClaim {self.claim}")
-
-    def subject(self) -> str:
-        return self.describe(f"claim {self.claim}")
+    claim_kind = "PersistentVolumeClaim"
 
 
 class ClaimNotFound(ClaimCause):

@@ -5,7 +5,7 @@ if the caller asks for all the reasons why a node rejects the pod.
 """
 
 from kschedx.api.words import format_count, join_names
-from kschedx.engine.causes.cause import Cause, CompoundCause, introduced
+from kschedx.engine.causes.cause import AnyClaimCause, Cause, CompoundCause, introduced
 from kschedx.engine.causes.device_findings import RequestFindings, UnusablePool, best_alternatives
 
 # Causes on one node.
@@ -139,21 +139,10 @@ class SearchTooLong(TooFewDevices):
         return f"search for {self._describe_kinds()} takes too long"
 
 
-class DeviceClaimCause(Cause):
+class DeviceClaimCause(AnyClaimCause):
     """Base class of the causes that concern one ResourceClaim of the pod."""
 
-    claim: str
-    """The ResourceClaim's "namespace/name"."""
-
-    def describe(self, claim: str) -> str:
-        """Return the cause's sentence, in which the claim is called `claim`."""
-        return self.fixed_sentence.format_map(self.facts() | {"claim": claim})
-
-    def sentence(self) -> str:
-        return self.describe(f"ResourceClaim {self.claim}")
-
-    def subject(self) -> str:
-        return self.describe(f"claim {self.claim}")
+    claim_kind = "ResourceClaim"
 
 
 class DevicesElsewhere(DeviceClaimCause):
