@@ -143,7 +143,7 @@ def _current(
                 NotCreated(ENDED, f"its controller reported that {was}, which is no longer so")
             )
     is_refused = any(cause.report or isinstance(cause, CreationRefusal) for cause in found)
-    return (*found, *ended[: not is_refused])
+    return tuple(found) if is_refused else (*found, *ended[:1])
 
 
 def _remark(snapshot: Snapshot, workload: Workload) -> str:

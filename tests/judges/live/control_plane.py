@@ -187,8 +187,9 @@ class ControlPlane:
         tokens = folder / "tokens.csv"
         others = "".join(f"{token},{name},{name}\n" for token, name in self._users.items())
         tokens.write_text(f"{ADMIN},admin,1,system:masters\n{others}")
-        admission_off = ADMISSION_OFF[:1] if self._controllers else ADMISSION_OFF
-        admission_off = admission_off[self._service_accounts :]
+        admission_off = list(ADMISSION_OFF[:1] if self._controllers else ADMISSION_OFF)
+        if self._service_accounts:
+            admission_off.remove("ServiceAccount")
         self._run(
             "kube-apiserver",
             f"--etcd-servers={clients}",
