@@ -3,12 +3,8 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.answers.upgrade import (
-    UpgradeOptions,
-    not_simulated,
-    simulate_together,
-    simulate_upgrade,
-)
+from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
+from kschedx.answers.upgrade_list import not_simulated, simulate_together
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.record import Record, replace
 from kschedx.api.words import as_sentence, join_names

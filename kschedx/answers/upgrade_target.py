@@ -5,7 +5,8 @@ from functools import partial
 
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_of_kind, matches_by_name
-from kschedx.answers.upgrade import UpgradeOptions, not_simulated, simulate_upgrade
+from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
+from kschedx.answers.upgrade_list import not_simulated
 from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.json_patch import as_document

@@ -16,7 +16,8 @@ from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.pod_groups import why_group_or_queue
 from kschedx.answers.preempt import PreemptQuestion, preempt
 from kschedx.answers.setup import Setup
-from kschedx.answers.upgrade import UpgradeOptions, simulate_all
+from kschedx.answers.upgrade import UpgradeOptions
+from kschedx.answers.upgrade_list import simulate_all
 from kschedx.answers.upgrade_target import RequestedChange, simulate_change
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.errors import KschedxError

@@ -239,7 +239,8 @@ def simulate_upgrade(
     namespace = None if all_namespaces else namespace
     refuse_stdin_twice([to or "", *(base or ()), *(sources.filenames or ())])
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
-    from kschedx.answers.upgrade import UpgradeOptions, simulate_all
+    from kschedx.answers.upgrade import UpgradeOptions
+    from kschedx.answers.upgrade_list import simulate_all
     from kschedx.answers.upgrade_target import RequestedChange, simulate_change
     from kschedx.cli.processes import spread
     from kschedx.gate.delivery import ManifestChange

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.answers.upgrade import simulate_all
+from kschedx.answers.upgrade_list import simulate_all
 from kschedx.api.errors import KschedxError
 from kschedx.simulate.named_pods import named_pods
 from kschedx.snapshot.redact.redact import Redaction

@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.answers.upgrade import UpgradeOptions, simulate_all, simulate_upgrade
+from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
+from kschedx.answers.upgrade_list import simulate_all
 from kschedx.render.text.drain import render_drain
 from kschedx.render.text.page import Style
 from kschedx.render.text.upgrade import render_upgrade

@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from kschedx.answers.upgrade import simulate_all, simulate_upgrade
+from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.upgrade_list import simulate_all
 from kschedx.api.record import replace
 from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.description import describe

@@ -9,7 +9,8 @@ shards, a node shutdown in progress, and a Ready pod that has not joined the clu
 
 import pytest
 
-from kschedx.answers.upgrade import simulate_all, simulate_upgrade
+from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.answers.upgrade_list import simulate_all
 from kschedx.api.record import replace
 from kschedx.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
 from kschedx.simulate.controllers.ordered import creates_allowed

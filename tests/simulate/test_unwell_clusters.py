@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.answers.upgrade import simulate_all
+from kschedx.answers.upgrade_list import simulate_all
 from kschedx.answers.upgrade_target import RequestedChange, simulate_change
 from kschedx.api.karpenter import READY_CONDITIONS
 from kschedx.api.record import replace

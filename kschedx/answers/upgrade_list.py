@@ -1,0 +1,272 @@
+"""The answer of `simulate-upgrade` for several workloads: one summary for each rollout."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Iterable, Iterator, Sequence
+
+from kschedx.answers.setup import Setup, control_plane_of
+from kschedx.answers.upgrade import (
+    NEVER_READY,
+    NO_NEW_PODS,
+    TOGETHER,
+    UpgradeOptions,
+    as_warnings,
+    describe_timing,
+    simulate_upgrade,
+)
+from kschedx.api.errors import KschedxError
+from kschedx.api.meta import ObjectMeta
+from kschedx.api.pod import Pod
+from kschedx.api.record import replace
+from kschedx.api.spread import map_sequentially, split_into_parts
+from kschedx.api.words import OnProgress, few_names, format_count, no_progress
+from kschedx.api.workloads.workload import Rollable
+from kschedx.cluster.clock import format_duration
+from kschedx.cluster.ownership import (
+    Owner,
+    unread_owner,
+    unread_workloads,
+)
+from kschedx.cluster.references import ObjectName
+from kschedx.cluster.views import ClusterView
+from kschedx.fixes.edits.added_nodes import AddNode
+from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
+from kschedx.simulate.controllers.facts import Basis
+from kschedx.simulate.controllers.kinds import CONTROLLERS
+from kschedx.simulate.initial_state import InitialState
+from kschedx.simulate.named_pods import has_bad_health
+from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.simulate.scenarios.rollout.change import (
+    default_change,
+    rollables,
+)
+from kschedx.simulate.scenarios.rollout.description import format_requests
+from kschedx.simulate.scenarios.rollout.fixes import (
+    new_nodes_by_size,
+)
+from kschedx.simulate.scenarios.rollout.new_pods import (
+    MAX_SIMULATED_CASES,
+    extra_pods,
+)
+from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.snapshot.kinds import ROLLED_OUT
+from kschedx.snapshot.snapshot import Snapshot
+
+_MAX_ROLLOUTS_WITH_EXTRA_NODE = 20
+"""Maximum number of stuck rollouts that are simulated again with an extra node."""
+_MAX_NODE_SIZES = 3
+"""Maximum number of node sizes to try when testing whether an extra node helps a rollout."""
+_MIN_WORKLOADS_FOR_PARALLEL = 40
+"""Rollouts are simulated in parallel if there are at least this many workloads."""
+
+
+def simulate_all(
+    snapshot: Snapshot,
+    setup: Setup,
+    options: UpgradeOptions,
+    namespace: str | None = None,
+    on_progress: OnProgress = no_progress,
+) -> RolloutList:
+    """Simulate a restart or the running update of each workload, and return one summary for each.
+
+    Raises KschedxError if no workloads were read.
+    """
+    options = replace(options, fixes=False, undo=False)
+    control_plane = control_plane_of(setup, snapshot)
+    cluster = control_plane.initial_state(snapshot).cluster
+    extra = extra_pods(control_plane, snapshot) if options.new_pods else {}
+    capacity_proof = CapacityProof(control_plane, snapshot, extra)
+    items = _restartable(control_plane.initial_state(snapshot), namespace)
+    owners = sorted(unread_workloads(snapshot))
+    items = [item for item in items if not (owners and unread_owner(item, snapshot))]
+    unread = tuple(ObjectName(*each) for each in owners if namespace in (None, each.namespace))
+    if not items and not unread and not any(snapshot.read(kind) for kind in ROLLED_OUT):
+        raise KschedxError(
+            "no-workloads",
+            "the snapshot contains no workload with rollouts",
+            hint="kschedx snapshot FILE saves them, and all else that affects rollouts",
+        )
+
+    numbers = itertools.count()
+
+    def simulate(part: Sequence[Rollable], on_progress: OnProgress) -> list[RolloutSummary]:
+        # Each part has decisions of its own: how long a search goes on must not depend on others.
+        separate_plane = control_plane.with_separate_caches()
+        summaries = []
+        for item in part:
+            on_progress("workloads", next(numbers), len(items))
+            if not options.never_ready and capacity_proof.proves(item):
+                summary = RolloutSummary(ObjectName.of(item), RolloutOutcome.COMPLETES, proved=True)
+                summaries.append(replace(summary, controller_basis=CONTROLLERS[type(item)].basis))
+            else:
+                report = simulate_upgrade(
+                    snapshot, [default_change(item, snapshot)], setup, options, separate_plane
+                )
+                summaries.append(_summary(item, report, cluster))
+        return summaries
+
+    summaries_by_part = options.spread(
+        simulate, split_into_parts(items, _MIN_WORKLOADS_FOR_PARALLEL), on_progress
+    )
+    on_progress("workloads", len(items), len(items))
+    rollouts = [summary for summaries in summaries_by_part for summary in summaries]
+    names = {summary.workload for summary in rollouts if summary.outcome.finding}
+    stuck = [item for item in items if ObjectName.of(item) in names]
+    order = list(RolloutOutcome)
+    rollouts.sort(
+        key=lambda each: (order.index(each.outcome), each.workload.namespace, each.workload)
+    )
+
+    def count_helped(edit: AddNode, on_progress: OnProgress) -> int:
+        larger = edit.apply_to_cluster(cluster)
+        worst = replace(options, order="worst")
+        separate_plane = control_plane.with_separate_caches()
+        reports = (
+            simulate_upgrade(
+                larger.snapshot, [default_change(item, snapshot)], setup, worst, separate_plane
+            )
+            for item in stuck[:_MAX_ROLLOUTS_WITH_EXTRA_NODE]
+        )
+        return sum(not report.outcome.finding for report in reports)
+
+    edits = new_nodes_by_size(cluster)[:_MAX_NODE_SIZES] if stuck else []
+    is_much_work = edits and len(stuck) >= _MAX_ROLLOUTS_WITH_EXTRA_NODE
+    spread = options.spread if is_much_work else map_sequentially
+    helped = spread(count_helped, edits, on_progress)
+    return RolloutList(
+        scheduler=setup.scheduler.name,
+        version_assumed=setup.version_assumed,
+        rollouts=tuple(rollouts),
+        not_checked=unread,
+        why_not_checked="custom resources of that kind were not read",
+        warnings=tuple(
+            as_warnings(list(_gaps_for_all(snapshot, items, rollouts, options)), options, snapshot)
+        ),
+        room={edit.message: count for edit, count in zip(edits, helped, strict=True)},
+        assumptions=()
+        if all(rollout.proved for rollout in rollouts)
+        else tuple(_assumptions_for_all(options, len(extra))),
+    )
+
+
+def _restartable(state: InitialState, namespace: str | None) -> list[Rollable]:
+    """Return the workloads with rollouts.
+
+    An operator that deletes pods stands for its StatefulSets.
+    """
+    store = state.store
+    operated = [
+        item
+        for item in store.workloads.values()
+        if isinstance(item, Rollable) and item.deletes_pods_of_members
+        if namespace in (None, item.namespace)
+    ]
+    members = {member for item in operated for member in store.replica_sets_of(Owner.of(item))}
+    items = rollables(state.snapshot, namespace)
+    return [*(item for item in items if Owner.of(item) not in members), *operated]
+
+
+def _gaps_for_all(
+    snapshot: Snapshot,
+    items: Sequence[Rollable],
+    rollouts: Sequence[RolloutSummary],
+    options: UpgradeOptions,
+) -> Iterator[str]:
+    if options.never_ready:
+        yield NEVER_READY
+    operated = [item for item in items if item.members]
+    unhealthy = {ObjectName.of(item) for item in operated if has_bad_health(item, snapshot)}
+    held = {each.workload for each in rollouts if each.outcome is RolloutOutcome.HELD}
+    if recovering := sorted(map(str, unhealthy - held)):
+        yield f"the health of {few_names(recovering)} recovers"
+    if len(unhealthy) < len(operated):
+        yield f"the {'other ' if unhealthy else ''}applications that operators run stay healthy"
+    assumed = {each.workload.kind for each in rollouts if each.controller_basis is Basis.ASSUMED}
+    if assumed:
+        yield f"the pods of {few_names(sorted(assumed))} are replaced one at a time"
+
+
+def simulate_together(
+    snapshot: Snapshot, items: Sequence[Rollable], setup: Setup, options: UpgradeOptions
+) -> RolloutList:
+    """Simulate workloads that change at the same time, and return one summary for each."""
+    options = replace(options, fixes=False, undo=False)
+    control_plane = control_plane_of(setup, snapshot)
+    cluster = control_plane.initial_state(snapshot).cluster
+    reports = [simulate_upgrade(snapshot, [item], setup, options, control_plane) for item in items]
+    rollouts = []
+    for item, report in zip(items, reports, strict=True):
+        summary = _summary(item, report, cluster)
+        change = ", ".join(report.change) or "nothing to roll out"
+        rollouts.append(
+            replace(
+                summary, reason=summary.reason or change, cause=summary.cause or _progress(report)
+            )
+        )
+    shared = set.intersection(*(set(report.assumptions) for report in reports))
+    return RolloutList(
+        scheduler=setup.scheduler.name,
+        version_assumed=setup.version_assumed,
+        rollouts=tuple(sorted(rollouts, key=lambda each: list(RolloutOutcome).index(each.outcome))),
+        together=True,
+        warnings=tuple(
+            dict.fromkeys(w for report in reports for w in report.warnings if TOGETHER not in w)
+        ),
+        assumptions=tuple(text for text in reports[0].assumptions if text in shared),
+    )
+
+
+def not_simulated(setup: Setup, workloads: Iterable[ObjectName], why: str) -> RolloutList:
+    """Return the answer that none of the workloads is checked."""
+    return RolloutList(
+        scheduler=setup.scheduler.name,
+        version_assumed=setup.version_assumed,
+        rollouts=(),
+        not_checked=tuple(workloads),
+        why_not_checked=why,
+    )
+
+
+def _progress(report: RolloutReport) -> str:
+    """Return a short remark on a rollout that completes, such as how long it takes."""
+    if not report.change and not report.worst.timeline:
+        return "nothing to roll out"
+    return f"takes {format_duration(report.worst.seconds)}"
+
+
+def _summary(item: Rollable, report: RolloutReport, cluster: ClusterView) -> RolloutSummary:
+    run, finding = report.worst, report.outcome.finding
+    reason = run.reason or (report.strategy if finding else "")
+    if report.new_pod is not None:
+        reason = f"{report.condition}, {run.reason}"
+    cause = report.cause
+    if finding and run.named_step:
+        cause = f"at {run.named_step}, {cause}"
+    pod = cluster.view(Pod(metadata=ObjectMeta(name="new"), spec=item.template.spec))
+    return RolloutSummary(
+        report.workload,
+        report.outcome,
+        proved=False,
+        step=run.step,
+        steps=run.steps,
+        controller_basis=report.controller_basis,
+        reason=reason,
+        thieves=tuple(dict.fromkeys(thief.pod for thief in run.thieves)) if finding else (),
+        missing=format_requests(pod.spec_requests) if finding else "",
+        cause=f"but {cause}" if cause and report.outcome is RolloutOutcome.COMPLETES else cause,
+        strategy_step=run.strategy_step,
+    )
+
+
+def _assumptions_for_all(options: UpgradeOptions, extra: int) -> Iterator[str]:
+    yield describe_timing(options.timing)
+    if extra and options.order != "best":
+        yield (
+            f"new pods of {format_count(extra, 'workload')} would need the freed room: at most "
+            f"{MAX_SIMULATED_CASES} cases are simulated for each rollout"
+        )
+    else:
+        yield NO_NEW_PODS
+    if options.never_ready:
+        yield NEVER_READY
