@@ -8,7 +8,7 @@ from typing import Final, NamedTuple
 from kschedx.answers.replay import AllReplays
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
-from kschedx.api.words import agree, few_names, format_count, noun_and_names
+from kschedx.api.words import agree, as_sentence, few_names, format_count, noun_and_names
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.names import relative_name, top_workload_name
 from kschedx.cluster.node_kinds import is_one_computer
@@ -141,7 +141,7 @@ def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
     if first is not None and not first.was_replayed and replays.snapshot.unknown:
         pod = replays.snapshot.all(Pod)[row.target]
         steps = investigate(replays.of(pod).evidence(pod)).manual_steps
-        actions = (step.action for step in steps if not step.confirm.endswith("more.json"))
+        actions = (step.action for step in steps if not step.saves_input)
         return replace(row, remedy=next(actions, ""))
     if first is None or (first.lacking_room is None and row.placed_count is None):
         return row
@@ -176,7 +176,7 @@ def _with_nodes(
     ):
         return row
     views = [cluster.waiting[pod.key] for pod in pods if replays.of(pod) is replay]
-    words = Wording(first, cluster, "", "")
+    words = Wording(first, cluster, "")
     is_few = len(views) <= MAX_WAITING and not row.placed_count
     if moves := MoveSearch(views, cluster, scheduler).harmless().moves if is_few else ():
         nodes = few_names(list(dict.fromkeys(move.node for move in moves)))
@@ -190,7 +190,8 @@ def _with_nodes(
             continue
         shared = sum(pod.key in plan.placed for pod in rivals)
         node, *others = plan.edits
-        remedy = node.describe_with(others, words) if others else node.describe(words)
+        action = node.describe_with(others, words) if others else node.describe(words)
+        remedy = action and as_sentence(action)
         if plan.is_estimate:
             remedy += " That is the least for their requests."
         elif len(plan.placed) - shared < len(pods):

@@ -35,7 +35,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import RemoveTaint
 from kschedx.fixes.edits.placement import AddToleration, KeepOnOneNode, RunBeside
 from kschedx.fixes.edits.workloads import ReduceReplicas
-from kschedx.fixes.fix import NEEDED_TOO, Fix, Fixes, steps
+from kschedx.fixes.fix import NEEDED_TOO, Effect, Fix, Fixes, steps
 from kschedx.fixes.operator_jobs import RecreateJob
 from kschedx.fixes.order import ROLLBACK_PLACE, sort_key
 from kschedx.fixes.pods import Hints, fixes_for_pod
@@ -99,7 +99,7 @@ class PodFixSearch(Record, dict=True):
         search = replace(self, found=investigate(evidence), is_second=True)
         for fix in (search._sorted_fixes(thorough=False) or Fixes()).items[:1]:
             if isinstance(step := fix.edits[0], ManualStep):
-                yield replace(fix, edits=(replace(step, notes=(NEEDED_TOO, *step.notes)),))
+                yield replace(fix, edits=(replace(step, notes=(str(NEEDED_TOO), *step.notes)),))
             else:
                 made = steps(fix.edits, self.evidence.pod, self.evidence.cluster)
                 yield replace(fix, steps=made, complete=False, effects=(NEEDED_TOO,))
@@ -192,7 +192,7 @@ class PodFixSearch(Record, dict=True):
         if nodes := attempt.winners:
             fix = replace(fix, result=f"fits {join_names(nodes, 'or')}", nodes=nodes)
             return fix.with_other_nodes(attempt.feasible, new, after)
-        effect = "This alone may not be enough: the replay finds no node for the new pod."
+        effect = Effect("this alone may not be enough: the replay finds no node for the new pod")
         return replace(fix, complete=False, effects=(effect,))
 
     def _with_notes_on_nodes(self, fix: Fix) -> Fix:

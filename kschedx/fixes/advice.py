@@ -13,7 +13,6 @@ from kschedx.cluster.ownership import pod_owner_kind, template_owner
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.operators import MAY_NEED_DELETION
-from kschedx.fixes.commands import IF_FOUND, delete_command
 from kschedx.fixes.diffs import Diff, diff_of
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.corrections import UndoRollout
@@ -31,9 +30,9 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.moves import move_prices
 from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.placement import ChangeHostPort
-from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.fixes.fix import Effect, Fix, Fixes, steps
 from kschedx.fixes.lasting import Lasting, make_lasting, template_source, with_deletion
-from kschedx.fixes.owners import find_object, operator_of_pod
+from kschedx.fixes.owners import Operated, find_object, operator_of_pod
 from kschedx.fixes.prices import Restart, eviction_sentences, group_clause, restart_of
 from kschedx.fixes.recreation import recreatable, written_spec
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
@@ -62,12 +61,12 @@ def advise(  # noqa: PLR0913 - each is an option
     to start a rollout.
     """
     namespace = pod.namespace if namespace is None else namespace
-    workload = _workload(pod, cluster.snapshot, namespace)
+    source = _source(pod, cluster.snapshot, namespace)
     words = Wording(
         pod,
         cluster,
         namespace,
-        workload,
+        source,
         new=new,
         several_sets=several_sets,
         planned=planned,
@@ -82,13 +81,13 @@ def advise(  # noqa: PLR0913 - each is an option
     return replace(fixes, items=tuple(items), avoid=tuple(avoid))
 
 
-def _workload(pod: Pod, snapshot: Snapshot, namespace: str) -> str:
-    """Return the name of the object that defines the pod's spec, such as "Deployment web".
+def _source(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
+    """Return what defines the pod's spec, such as "Deployment web".
 
-    Return "the pod" for an operator's pod that exists already.
+    Return "" for an operator's pod that exists already.
     """
     if operated := operator_of_pod(pod, snapshot):
-        return "the pod" if pod.metadata.uid or pod.key in snapshot.all(Pod) else str(operated)
+        return "" if pod.metadata.uid or pod.key in snapshot.all(Pod) else operated
     return top_workload_name(pod, snapshot, namespace)
 
 
@@ -110,12 +109,10 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
         lasting = tuple(sentence for sentence in lasting if sentence != MAY_NEED_DELETION)
     fix = replace(fix, steps=tuple(place.step for place in places), lasting=lasting)
     diffs = (*_diffs(fix.steps, words), *(place.diff for place in places if place.diff))
-    first, *more = dict.fromkeys(_actions(fix, words))
     added = tuple(edit.added_nodes(words) for edit in fix.edits if isinstance(edit, AddNode))
     no_downtime = instead_of_downtime and not fix.dips and isinstance(fix.edits[0], AddNode)
     sentences = (
-        first,
-        *(f"Also {action[:1].lower()}{action[1:]}" for action in more),
+        *_instructions(fix, words),
         *_follow_ups(fix, words, new=new),
         *_outcome(fix, words, starts_rollout=restart.starts_rollout),
         *(["Then there is no downtime."] if no_downtime else []),
@@ -141,9 +138,11 @@ def _recreation(fix: Fix, words: Wording) -> Iterator[str]:
 def _with_group_price(fix: Fix, words: Wording) -> Fix:
     """Add a sentence if the fix deletes the pod, and that stops others of its group."""
     key = words.pod.key
-    deletes = any(command.endswith(delete_command([key])) for command in fix.commands)
-    clause = group_clause([key], words.cluster.snapshot) if deletes else ""
-    price = f"Deleting the pod {words.shorten(clause)}."
+    deletes = any(
+        step.command and key in step.deleted_pods and not step.may_be_gone for step in fix.steps
+    )
+    clause = group_clause([key], words.cluster.snapshot, words.namespace) if deletes else ""
+    price = f"Deleting the pod {clause}."
     return replace(fix, told=(*fix.sentences, price)) if clause else fix
 
 
@@ -167,10 +166,16 @@ def _places(fix: Fix, words: Wording) -> list[Lasting]:
     ]
 
 
+def _instructions(fix: Fix, words: Wording) -> Iterator[str]:
+    """Yield the sentences on what to do. All but the first begin with "Also"."""
+    actions = list(dict.fromkeys(_actions(fix, words)))
+    yield fix.advice.action if fix.advice else as_sentence(actions.pop(0))
+    yield from (as_sentence(f"also {action}") for action in actions)
+
+
 def _actions(fix: Fix, words: Wording) -> Iterator[str]:
-    """Yield an instruction for each edit of the fix, or one for several edits of a kind."""
+    """Yield a clause for each edit of the fix, or one for several edits of a kind."""
     ports = [edit for edit in fix.edits if isinstance(edit, ChangeHostPort)]
-    yield from [fix.advice.action] if fix.advice else []
     for edit in fix.edits[len(fix.advice.edits) if fix.advice else 0 :]:
         first, *others = (other for other in fix.edits if type(other) is type(edit))
         if others and (together := first.describe_with(others, words)):
@@ -179,7 +184,7 @@ def _actions(fix: Fix, words: Wording) -> Iterator[str]:
             yield edit.describe(words)
         elif edit == ports[0]:
             numbers = few_names([str(port.new_port) for port in ports])
-            yield f"Give {words.workload} other host ports, such as {numbers}."
+            yield f"give {words.workload} other host ports, such as {numbers}"
 
 
 def _advise_manual(fix: Fix, step: ManualStep, words: Wording) -> Fix:
@@ -196,7 +201,7 @@ def _advise_manual(fix: Fix, step: ManualStep, words: Wording) -> Fix:
 
 
 def _warning(fix: Fix, words: Wording) -> str:
-    harm = words.shorten(fix.harm)
+    harm = fix.short_harm if fix.short_harm and words.namespace else fix.harm
     return next(filter(None, (edit.warning(words, harm) for edit in fix.edits)), "")
 
 
@@ -205,19 +210,22 @@ def _warning(fix: Fix, words: Wording) -> str:
 
 def _outcome(fix: Fix, words: Wording, *, starts_rollout: bool) -> Iterator[str]:
     """Yield sentences on what the fix achieves, any rollout, and any loss of Ready pods."""
-    effects = list(_default_effects(fix, words) if fix.effects is None else fix.effects)
+    effects = list[Effect | str](
+        _default_effects(fix, words) if fix.effects is None else fix.effects
+    )
     if starts_rollout and fix.effects is None and fix.complete and _places_all(fix):
         fit = "all pods then fit" if fix.waiting_count else "the pod then fits"
-        effects = [f"This starts a rollout, and {fit}."]
+        effects = [Effect(f"this starts a rollout, and {fit}")]
     elif starts_rollout and not isinstance(fix.edits[0], UndoRollout):
-        effects.append("This starts a rollout.")
-    for number, dip in enumerate(fix.dips):
-        both = f"{effects[-1].removesuffix('.')}, but {dip.clause}." if effects else ""
-        if not number and both.count(", but ") == 1 and len(both.split()) <= _MAX_WORDS:
+        effects.append(Effect("this starts a rollout"))
+    for dip in fix.dips:
+        last = effects[-1] if effects else None
+        both = as_sentence(f"{last.clause}, but {dip.clause}") if isinstance(last, Effect) else ""
+        if both and len(both.split()) <= _MAX_WORDS:
             effects[-1] = both
         else:
             effects.append(f"{'In addition,' if effects else 'As a result,'} {dip.clause}.")
-    yield from effects
+    yield from map(str, effects)
     if fix.is_estimate:
         yield f"That number is an estimate from the requests of {fix.uncounted_pods} waiting pods."
     elif fix.uncounted_pods:
@@ -231,29 +239,31 @@ def _places_all(fix: Fix) -> bool:
     return fix.placed_count == fix.waiting_count
 
 
-def _default_effects(fix: Fix, words: Wording) -> Iterator[str]:
+def _default_effects(fix: Fix, words: Wording) -> Iterator[Effect]:
     first = fix.edits[0]
     if not _places_all(fix):
-        yield f"This places only {fix.placed_count} of the {fix.waiting_count} waiting pods."
+        yield Effect(f"this places only {fix.placed_count} of the {fix.waiting_count} waiting pods")
     elif fix.other_placed_count and not fix.is_estimate:
         count = (fix.placed_count or 1) + fix.other_placed_count
-        every = "Both" if count == 2 else f"All {count}"  # noqa: PLR2004
+        every = "both" if count == 2 else f"all {count}"  # noqa: PLR2004
         others = agree(
             fix.other_placed_count,
             "one of another workload",
             f"{fix.other_placed_count} of other workloads",
         )
-        yield f"{every} pods that wait for such a node then fit, including {others}."
+        yield Effect(f"{every} pods that wait for such a node then fit, including {others}")
     elif fix.waiting_count:
-        every = "Both" if fix.waiting_count == 2 else f"All {fix.waiting_count}"  # noqa: PLR2004
-        yield f"{every} waiting pods then fit."
+        every = "both" if fix.waiting_count == 2 else f"all {fix.waiting_count}"  # noqa: PLR2004
+        yield Effect(f"{every} waiting pods then fit")
     elif not fix.nodes:
-        yield from [as_sentence(words.shorten(fix.result))] if fix.result else []
+        yield from [Effect(fix.result)] if fix.result else []
     elif not (words.alone and first.tells_effect):
         new = {edit.name for edit in fix.edits if isinstance(edit, AddNode)}
         nodes = ["the new node" if name in new else name for name in fix.nodes]
         there = words.alone and isinstance(first, NodeEdit) and nodes == [first.node]
-        yield f"The pod then fits {'there' if there else best_names(nodes, fix.other_nodes)}."
+        yield Effect(
+            f"the pod then fits {'there' if there else best_names(nodes, fix.other_nodes)}"
+        )
 
 
 # Steps
@@ -264,7 +274,7 @@ def _follow_ups(fix: Fix, words: Wording, *, new: bool) -> Iterator[str]:
     for step in fix.steps:
         target = step.target
         if step.code == RecreatePods.code and step.code not in fix.codes:
-            stays = "may not be" if step.command.endswith(IF_FOUND) else "is not"
+            stays = "may not be" if step.command and step.may_be_gone else "is not"
             yield f"Then delete the pod, which {stays} replaced by itself."
         if target is not None and step.command and target.kind in _RECREATED and not new:
             is_cron = pod_owner_kind(target.kind).runs_on_schedule

@@ -509,7 +509,7 @@ def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
     nodes = [node for node in cluster.nodes.values() if key not in node.labels]
     source, values = "", tuple[tuple[str, str], ...]()
     if key == HOSTNAME:
-        source, values = "name", tuple((node.name, node.name) for node in nodes)
+        values = tuple((node.name, node.name) for node in nodes)
     for label in _SAME_LABELS.get(key, ()):
         copied = tuple((n.name, n.labels[label]) for n in nodes if n.labels.get(label))
         if copied:

@@ -34,7 +34,7 @@ It also matches quoted arguments, so that the word "kubectl" inside them can be 
 """
 
 
-def kubectl(*arguments: str) -> str:
+def kubectl(*arguments: str, program: str = "kubectl") -> str:
     """Return a kubectl command with its arguments quoted for the shell.
 
     The arguments may hold any text from a cluster or a file. The result is empty if kubectl would
@@ -47,7 +47,7 @@ def kubectl(*arguments: str) -> str:
         if argument.startswith("-") and not ours:
             return ""
         before = "" if before in _WITH_VALUE else argument
-    return shlex.join(("kubectl", *arguments))
+    return shlex.join((program, *arguments))
 
 
 def with_options(command: str, options: Sequence[str]) -> str:
@@ -151,7 +151,7 @@ def replace_command(item: Sequence[str], *patches: object, then: Sequence[str] =
 
 def helm_rollback(release: str, namespace: str) -> str:
     """Return the command that rolls a Helm release back to its previous revision."""
-    return kubectl("rollback", release, "-n", namespace).replace("kubectl", "helm", 1)
+    return kubectl("rollback", release, "-n", namespace, program="helm")
 
 
 def delete_command(pods: Iterable[str]) -> str:

@@ -1,7 +1,7 @@
 """The Fix type, a set of edits that solved a problem in a simulation, and the steps to make it."""
 
 import enum
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final, Self
 
 from kschedx.api.errors import KschedxError
@@ -9,7 +9,7 @@ from kschedx.api.json_patch import apply_patch
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import as_sentence, format_count, join_names
+from kschedx.api.words import agree, as_sentence, format_count, join_names
 from kschedx.api.workloads.job import CronJob
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.ownership import template_owner
@@ -25,9 +25,20 @@ from kschedx.fixes.owners import find_object
 from kschedx.fixes.prices import Dip
 from kschedx.snapshot.unknown_fields import has_placeholder
 
-NEEDED_TOO: Final = "This is needed as well as fix 1."
-"""The effect of the fix for a second cause, which follows that for the first."""
 _HELD: Final = "Do the steps that have no command first. Only then run this:"
+
+
+class Effect(Record):
+    """What a fix achieves, as a clause that a drawback can continue with "but"."""
+
+    clause: str
+
+    def __str__(self) -> str:
+        return as_sentence(self.clause)
+
+
+NEEDED_TOO: Final = Effect("this is needed as well as fix 1")
+"""The effect of the fix for a second cause, which follows that for the first."""
 
 
 class Fix(Record):
@@ -84,7 +95,7 @@ class Fix(Record):
     """The step whose words describe the first edits; None if they describe themselves."""
     extra: Hidden[bool] = False
     """Whether the fix was found only by the extended search of --all-fixes."""
-    effects: Hidden[tuple[str, ...] | None] = None
+    effects: Hidden[tuple[Effect | str, ...] | None] = None
     """Sentences on what the fix achieves, such as "It then completes."; empty to say nothing.
 
     None means that they are generated from `nodes` and the pod counts, or else from `result`.
@@ -104,6 +115,8 @@ class Fix(Record):
     """
     warning: str = ""
     """A warning against this fix. Only destructive fixes that users are likely to try have one."""
+    short_harm: Hidden[str] = ""
+    """`harm` with names that omit the pod's namespace; empty if it was not worded so."""
 
     @classmethod
     def of_manual_step(cls, step: ManualStep) -> Self:
@@ -113,6 +126,11 @@ class Fix(Record):
         fix = cls((step,), "not replayed", complete=False, replayed=False, approach=step.approach)
         targeted = step.targeted or step.approach <= Approach.CORRECT
         return replace(fix, steps=(step.instructions,), targeted=targeted)
+
+    def with_harm(self, harm_in: Callable[[str], str], namespace: str) -> Self:
+        """Return the fix with its harm, if any. `harm_in` takes the namespace that names omit."""
+        reason = harm_in("")
+        return replace(self, harm=reason, short_harm=harm_in(namespace)) if reason else self
 
     def with_other_nodes(self, feasible: Sequence[str], pod: Pod, cluster: ClusterView) -> Self:
         """Return the fix with the other nodes on which the changed pod could start."""
@@ -140,13 +158,12 @@ class Fix(Record):
 
         Empty if the pod's owner can decide alone.
         """
-        asks = {edit.ask for edit in self.edits}
+        people = {edit.ask for edit in self.edits if edit.ask}
         if self.evicts:
-            asks.add(f"the owner of {join_names(self.evicts)}")
-        # "whoever runs the nodes" says less than "whoever runs the nodes whether ...".
-        return join_names(
-            sorted(a for a in asks if not any(b != a and b.startswith(a) for b in asks))
-        )
+            people.add(f"the owner of {join_names(self.evicts)}")
+        people -= {edit.ask for edit in self.edits if edit.question}
+        questions = {f"{edit.ask} {edit.question}" for edit in self.edits if edit.question}
+        return join_names(sorted(people | questions))
 
     @property
     def codes(self) -> tuple[str, ...]:
@@ -267,7 +284,7 @@ class Fixes(Record):
 def fix_by_number(fixes: Sequence[Fix], number: int) -> Fix:
     """Return the fix with this number, counted from 1. Raise KschedxError if there is none."""
     if number > len(fixes):
-        found = format_count(len(fixes), "fix").replace("fixs", "fixes")
+        found = f"{len(fixes)} {agree(len(fixes), 'fix', 'fixes')}"
         raise KschedxError("no-such-fix", f"there is no fix {number}, only {found}")
     return fixes[number - 1]
 
@@ -297,8 +314,9 @@ def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, 
     is_stuck = waiting.key in cluster.waiting or (real is not None and real.pending)
     if patched and is_stuck and workload and not workload.replaces_waiting_pods:
         step = RecreatePods((waiting.key,)).step(waiting, cluster)
-        may_be_gone = workload.replaces_pods and not workload.creates_pods_in_order
-        made.append(replace(step, command=f"{step.command} {IF_FOUND}") if may_be_gone else step)
+        if workload.replaces_pods and not workload.creates_pods_in_order:
+            step = replace(step, command=f"{step.command} {IF_FOUND}", may_be_gone=True)
+        made.append(step)
     return tuple(made)
 
 

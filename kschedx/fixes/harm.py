@@ -2,7 +2,8 @@
 
 A harmful fix is shown as one to avoid, and is never proposed. The function `harm` judges the edits
 alone. The other functions also use the results of replaying a preemption, a pod group, a rollout or
-a drain. Each returns the reason not to make the edits, or an empty string.
+a drain. Each returns the reason not to make the edits, or an empty string. The names in
+it omit the `namespace` that it is given, as a warning needs them.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ from kschedx.api.words import agree, format_count, join_names
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.device_claims import device_claim_name
-from kschedx.cluster.names import workload_name
+from kschedx.cluster.names import relative_name, workload_name
 from kschedx.cluster.node_kinds import INCIDENTAL_LABELS
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.operated.places import Place
@@ -73,13 +74,21 @@ _ADMIN_LABEL_DOMAINS: Final = ("node-role.kubernetes.io", "node-restriction.kube
 """Domains of the labels that only an administrator may set."""
 
 
-def harm(edits: Sequence[Edit], pod: Pod, cluster: ClusterView, forced: Sequence[Edit] = ()) -> str:
+def harm(
+    edits: Sequence[Edit],
+    pod: Pod,
+    cluster: ClusterView,
+    namespace: str = "",
+    forced: Sequence[Edit] = (),
+) -> str:
     """Return the harm that the edits themselves do to the pod or to others; empty if none.
 
     The `forced` ones are unavoidable, and only count if an operator refuses them.
     """
     judged = (edit for edit in edits if edit not in forced and type(edit) in _RULES)
-    reasons = (reason for edit in judged for reason in _RULES[type(edit)](edit, pod, cluster))
+    reasons = (
+        reason for edit in judged for reason in _RULES[type(edit)](edit, pod, cluster, namespace)
+    )
     cuts = {edit.resource: edit.after for edit in edits if isinstance(edit, LowerRequest)}
     return _join((refusal_of_memory(cuts, pod, cluster) if cuts else "", *reasons))
 
@@ -92,21 +101,25 @@ def refusal_of_memory(cuts: Mapping[str, int], pod: Pod, cluster: ClusterView) -
 
 
 def preemption_harm(
-    pod: Pod, cluster: ClusterView, candidate: Candidate, get_nodes: Callable[[Sequence[Pod]], bool]
+    pod: Pod,
+    cluster: ClusterView,
+    candidate: Candidate,
+    get_nodes: Callable[[], bool],
+    namespace: str,
 ) -> str:
     """Return the reason not to raise a pod's priority, given the evictions that would follow.
 
     Evictions count as harm, except for a pod that is tied to its node. It may evict pods if their
     replacements get a node and no disruption budget is violated. `get_nodes` returns whether the
-    replacements of the given pods all get a node, possibly a new one.
+    replacements of the victims all get a node, possibly a new one.
     """
     victims = [victim.pod for victim in candidate.victims]
-    evicts = f"it would evict {join_names([victim.key for victim in victims])}"
+    evicts = f"it would evict {_names((victim.key for victim in victims), namespace)}"
     owned = [victim.metadata.controller is not None for victim in victims]
     if not any(owned):
         return f"{evicts}, which nothing recreates"
-    if not all(owned) or any(map(is_one_per_node, victims)) or not get_nodes(victims):
-        return _left_without_node(victims)
+    if not all(owned) or any(map(is_one_per_node, victims)) or not get_nodes():
+        return _left_without_node(victims, namespace)
     return "" if _is_tied(pod, cluster) and not candidate.violations else evicts
 
 
@@ -119,18 +132,18 @@ def _is_tied(pod: Pod, cluster: ClusterView) -> bool:
     )
 
 
-def _left_without_node(victims: Sequence[Pod]) -> str:
-    names = join_names([victim.key for victim in victims])
+def _left_without_node(victims: Sequence[Pod], namespace: str) -> str:
+    names = _names((victim.key for victim in victims), namespace)
     return f"it would evict {names}, which then {agree(len(victims), 'fits', 'fit')} no node"
 
 
-def reservation_harm(nominated: Iterable[PodView], before: int, after: int) -> str:
+def reservation_harm(nominated: Iterable[PodView], before: int, after: int, namespace: str) -> str:
     """Return the reason not to raise a pod's priority from `before` to `after`; empty if none.
 
     Raising it does harm if the pod would take capacity that is reserved for the `nominated` pods.
     """
     names = [pod.key for pod in nominated if before <= pod.priority < after]
-    return f"it would take the room reserved for {join_names(names)}" if names else ""
+    return f"it would take the room reserved for {_names(names, namespace)}" if names else ""
 
 
 def group_harm(edit: Edit, group: str, before: Batch, after: Batch) -> str:
@@ -163,6 +176,7 @@ def rollout_harm(  # noqa: PLR0913 - the results of two simulations
     edits: Sequence[Edit],
     pod: Pod,
     cluster: ClusterView,
+    namespace: str = "",
     *,
     evicted: Sequence[Pod],
     evicted_anyway: Collection[str],
@@ -183,17 +197,17 @@ def rollout_harm(  # noqa: PLR0913 - the results of two simulations
     bare = [victim.key for victim in evicted if victim.metadata.controller is None]
     if lost := [key for key in bare if key not in evicted_anyway]:
         them = agree(len(lost), "it", "them")
-        reasons.append(f"it evicts {join_names(lost)}, and nothing recreates {them}")
+        reasons.append(f"it evicts {_names(lost, namespace)}, and nothing recreates {them}")
     elif any(isinstance(edit, RaisePriority) for edit in edits):
         its_workload = workload_name(pod, cluster.snapshot, "")
         others = [v for v in evicted if workload_name(v, cluster.snapshot, "") != its_workload]
         running = [v for v in others if v.spec.node_name and v.key not in evicted_anyway]
         waiting = sum(not victim.spec.node_name for victim in others)  # they lose nothing
         if running and displaced > waiting:
-            reasons.append(_left_without_node(running))
+            reasons.append(_left_without_node(running, namespace))
         elif keeps_old_pods and any(v.spec.node_name and v not in others for v in evicted):
             reasons.append("its new pods would evict the old ones that still serve")
-    return _join([*reasons, harm(edits, pod, cluster)])
+    return _join([*reasons, harm(edits, pod, cluster, namespace)])
 
 
 def drain_harm(
@@ -202,30 +216,37 @@ def drain_harm(
     *,
     protected: Collection[str],
     adds_force: bool,
+    subject: str = "",
 ) -> str:
     """Return the reason not to make a fix for a drain; empty if it does no harm.
 
     `before` and `after` count each workload's Ready pods in the drain without and with the fix.
     `protected` names the workloads that have a disruption budget. The fix does harm if such a
     workload has no Ready pod for a while, or if any workload ends with fewer Ready pods. It also
-    does harm if it adds --force and so deletes a pod that has no controller.
+    does harm if it adds --force and so deletes a pod that has no controller. The workload
+    `subject` is called "it".
     """
     reasons, down = [], []
     ready_anyway = {each.workload: each.after for each in before}
     for each in after:
         name = each.workload
+        shown = "it" if name == subject else name
         if each.kind == "Pod":
             if adds_force and each.after < each.before:
                 reasons.append(f"nothing recreates {name}")
             continue
         if each.lowest == 0 < each.before and name in protected:
-            down.append(name)
+            down.append(shown)
         if each.recreated and each.after < min(each.before, ready_anyway.get(name, each.before)):
-            reasons.append(f"{name} would end with {each.after} of {each.before} Ready pods")
+            reasons.append(f"{shown} would end with {each.after} of {each.before} Ready pods")
     if down:
         others = f" and {format_count(len(down) - 1, 'other workload')}" if down[1:] else ""
         reasons.insert(0, f"{down[0]}{others} would have no Ready pod for a while")
     return _join(reasons)
+
+
+def _names(keys: Iterable[str], namespace: str) -> str:
+    return join_names([relative_name(key, namespace) for key in keys])
 
 
 def _join(reasons: Iterable[str]) -> str:
@@ -235,7 +256,9 @@ def _join(reasons: Iterable[str]) -> str:
 # Rules for single edits
 
 
-def _taint_harm(edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _taint_harm(
+    edit: AddToleration | RemoveTaint, pod: Pod, cluster: ClusterView, _: str
+) -> Iterator[str]:
     purpose = purpose_of(edit.key, edit.value)
     if edit.key in LEAVING:
         yield LEAVING[edit.key]
@@ -303,7 +326,9 @@ def _with_labels(node: NodeView, labels: dict[str, str]) -> NodeView:
     return NodeView(replace(node.node, metadata=metadata))
 
 
-def _device_taint_harm(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _device_taint_harm(
+    edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView, _: str
+) -> Iterator[str]:
     """Yield the reason not to add a toleration for a device's taint.
 
     Nothing is yielded if the pod's spec already tolerates that taint. Such a toleration has no
@@ -314,11 +339,13 @@ def _device_taint_harm(edit: TolerateDeviceTaint, pod: Pod, cluster: ClusterView
         yield "the taint says that something is wrong with the device"
 
 
-def _device_claim_harm(edit: DeleteDeviceClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _device_claim_harm(
+    edit: DeleteDeviceClaim, pod: Pod, cluster: ClusterView, namespace: str
+) -> Iterator[str]:
     for view in cluster.waiting.values():
         names = (device_claim_name(view.pod, each) for each in view.pod.spec.resource_claims)
         if edit.claim in (f"{view.namespace}/{name}" for name in names):
-            yield f"{view.key} waits to use it"
+            yield f"{relative_name(view.key, namespace)} waits to use it"
 
 
 def _fewer_devices_harm(edit: RequestFewerDevices, *_: object) -> Iterator[str]:
@@ -326,11 +353,13 @@ def _fewer_devices_harm(edit: RequestFewerDevices, *_: object) -> Iterator[str]:
         yield "it would get less than half of the devices that it asks for"
 
 
-def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _overhead_harm(edit: LowerOverhead, pod: Pod, cluster: ClusterView, _: str) -> Iterator[str]:
     yield "its sandboxes need that much, and would take it from other pods"
 
 
-def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _pod_affinity_harm(
+    edit: DropPodAffinity, pod: Pod, cluster: ClusterView, _: str
+) -> Iterator[str]:
     waiting = () if edit.anti else cluster.waiting_partners(cluster.view(pod))
     if waiting:
         waits = agree(len(waiting), "waits", "wait")
@@ -342,12 +371,14 @@ def _platform_label_harm(edit: DropNodeSelector | WidenNodeAffinity, *_: object)
         yield "its image may not run there"
 
 
-def _node_affinity_harm(edit: DropNodeAffinity, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _node_affinity_harm(
+    edit: DropNodeAffinity, pod: Pod, cluster: ClusterView, _: str
+) -> Iterator[str]:
     if any(label in key for key in edit.keys for label in _PLATFORM_LABELS):
         yield "its image may not run there"
 
 
-def _label_harm(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _label_harm(edit: LabelNode, pod: Pod, cluster: ClusterView, _: str) -> Iterator[str]:
     now, domain = cluster.nodes[edit.node].labels.get(edit.key), edit.key.partition("/")[0]
     if now is not None:
         yield f"the label would be false: {edit.node} has {edit.key}={now}"
@@ -369,35 +400,43 @@ def _needs_other_machine(key: str, node: NodeView) -> bool:
     return key in MACHINE_LABELS or key in POOL_LABELS
 
 
-def _deletion_harm(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator[str]:
-    pods = [view.pod for key in edit.pods if (view := cluster.find(key)) is not None]
-    if not any(each.metadata.controller and not each.terminating for each in pods):
-        yield f"nothing recreates {join_names(edit.pods)}"
+def _deletion_harm(
+    edit: DeletePods, pod: Pod, cluster: ClusterView, namespace: str
+) -> Iterator[str]:
+    if not edit.any_is_recreated(cluster):
+        yield f"nothing recreates {_names(edit.pods, namespace)}"
         return
+    pods = [view.pod for key in edit.pods if (view := cluster.find(key)) is not None]
     budgets = cluster.snapshot.all(PodDisruptionBudget)
     for key in sorted(BudgetIndex(budgets, pods).pods):
         if not budgets[key].status.disruptions_allowed:
-            yield f"PodDisruptionBudget {key} does not allow it now"
-    if clause := group_clause(edit.pods, cluster.snapshot):
+            yield f"PodDisruptionBudget {relative_name(key, namespace)} does not allow it now"
+    if clause := group_clause(edit.pods, cluster.snapshot, namespace):
         yield f"that {clause}"
 
 
-def _forced_deletion_harm(edit: EndDeletion, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _forced_deletion_harm(
+    edit: EndDeletion, pod: Pod, cluster: ClusterView, _: str
+) -> Iterator[str]:
     if any(edit.finalizers):
         yield "the cleanup that its finalizer waits for is skipped"
     if not all(edit.finalizers):
         yield "its containers may still run on the node"
 
 
-def _scale_down_harm(edit: ScaleDown, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _scale_down_harm(
+    edit: ScaleDown, pod: Pod, cluster: ClusterView, namespace: str
+) -> Iterator[str]:
     first = cluster.snapshot.all(Pod)[edit.pods[0]]
     if not edit.replicas:
-        yield f"{edit.workload} would not run any more"
+        yield f"{relative_name(edit.workload, namespace)} would not run any more"
     elif first.namespace == "kube-system" or first.spec.priority_class_name.startswith("system-"):
         yield "it is a system component of the cluster"
 
 
-def _fewer_replicas_harm(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _fewer_replicas_harm(
+    edit: ReduceReplicas, pod: Pod, cluster: ClusterView, _: str
+) -> Iterator[str]:
     operated = operator_of_pod(pod, cluster.snapshot)
     if operated is not None and not operated.known.scales_down:
         yield f"the operator of {operated} refuses to scale down, and then applies no other change"
@@ -419,14 +458,14 @@ def _fewer_replicas_harm(edit: ReduceReplicas, pod: Pod, cluster: ClusterView) -
 
 
 def _empty_volume_harm(
-    edit: MovePodsWithoutClaims, pod: Pod, cluster: ClusterView
+    edit: MovePodsWithoutClaims, pod: Pod, cluster: ClusterView, _: str
 ) -> Iterator[str]:
     yield f"{join_names(edit.pods)} would start with an empty volume"
     if edit.lost:
         yield f"the data of {join_names(edit.claims)} would be lost"
 
 
-def _new_claim_harm(edit: RecreateClaim, pod: Pod, cluster: ClusterView) -> Iterator[str]:
+def _new_claim_harm(edit: RecreateClaim, pod: Pod, cluster: ClusterView, _: str) -> Iterator[str]:
     if edit.lost and not edit.unused:
         yield f"the data of {edit.claim} would be lost"
     elif not edit.unused:
@@ -448,7 +487,7 @@ def _lower_request_harm(edit: Edit, *_: object) -> Iterator[str]:
         yield "it would get less than half of what it asks for"
 
 
-_RULES: Final[Mapping[type[Edit], Callable[[Any, Pod, ClusterView], Iterator[str]]]] = {
+_RULES: Final[Mapping[type[Edit], Callable[[Any, Pod, ClusterView, str], Iterator[str]]]] = {
     AddToleration: _taint_harm,
     RemoveTaint: _taint_harm,
     DropNodeSelector: _platform_label_harm,

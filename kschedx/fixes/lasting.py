@@ -271,7 +271,7 @@ def _fields(
     elif isinstance(edit, ManualStep) and edit.prefers_anti_affinity:
         settings, before = [ANTI_AFFINITY], with_value({}, f"{ANTI_AFFINITY}.{REQUIRED}", [{}])
     # Requests, and a rollout's later fixes, are shown without their diffs.
-    no_diff = known.resource if RESOURCES in settings else words.workload == str(operated)
+    no_diff = known.resource if RESOURCES in settings else words.source == operated
     if diff is None and places:
         sentences.append(f"The field is {' and '.join(places)}.")
     elif diff is None or no_diff:

@@ -43,7 +43,7 @@ class RecreateJob(Edit):
         return f"delete Job {self.job}{' and its claims' if self.with_claims else ''}"
 
     def describe(self, words: Wording) -> str:
-        return f"Delete Job {self.job}, which still has earlier settings of {self.owner}."
+        return f"delete Job {self.job}, which still has earlier settings of {self.owner}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         notes = self.owner.known.job_notes

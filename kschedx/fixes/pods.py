@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
+from functools import cache, partial
 from itertools import islice
 from typing import Final
 
@@ -239,9 +239,11 @@ class _PodProblem(FixProblem[Trial]):
             fix = self.schedule(more) or fix
         self.work = work  # counting many siblings must not end the search for other fixes
         forced = [edit for edit in fix.edits if self._is_forced_cut(edit)]
-        if reason := fix.harm or harm(fix.edits, self.pod, self.cluster, forced):
-            one_kind = len(set(fix.codes)) == 1  # a mix of edits is not worth a warning
-            return replace(fix, harm=reason) if one_kind else None
+        if not fix.harm:
+            harm_in = partial(harm, fix.edits, self.pod, self.cluster, forced=forced)
+            fix = fix.with_harm(harm_in, self.pod.namespace)
+        if fix.harm:
+            return fix if len(set(fix.codes)) == 1 else None  # a mix is not worth a warning
         if DeletePods.code in fix.codes:
             return None  # the search for moves does that with care
         if forced:
@@ -328,8 +330,9 @@ class _PodProblem(FixProblem[Trial]):
             if None in resolved:
                 return None
             nominated = self.cluster.nominated.get(attempt.winners[0], ()) if raised else ()
-            reason = reservation_harm(nominated, self.pod.priority, attempt.pod.priority)
-            fix = Fix(tuple(filter(None, resolved)), nodes=attempt.winners, harm=reason)
+            harm_in = partial(reservation_harm, nominated, self.pod.priority, attempt.pod.priority)
+            fix = Fix(tuple(filter(None, resolved)), nodes=attempt.winners)
+            fix = fix.with_harm(harm_in, self.pod.namespace)
             return fix.with_other_nodes(attempt.feasible, pod, cluster)
         preemption = attempt.preemption
         if not preempts or preemption is None or not preemption.enabled or not preemption.nominated:
@@ -344,9 +347,10 @@ class _PodProblem(FixProblem[Trial]):
             return Fix(edits, nodes=(best.node,), evicts=evicts)
         after = cluster.without_pods(evicts)
         after = self.scheduler.bind(cluster.view(pod), after, best.node)
-        get_nodes = partial(self._get_nodes, cluster=after)
-        if reason := preemption_harm(self.pod, cluster, best, get_nodes):
-            return Fix(edits, harm=reason)
+        get_nodes = cache(partial(self._get_nodes, [each.pod for each in best.victims], after))
+        harm_in = partial(preemption_harm, self.pod, cluster, best, get_nodes)
+        if (judged := Fix(edits).with_harm(harm_in, self.pod.namespace)).harm:
+            return judged
         moved = agree(len(evicts), "pod gets another node", "pods get other nodes")
         return Fix(edits, nodes=(best.node,), evicts=evicts, prices=(f"The evicted {moved}.",))
 
@@ -409,7 +413,7 @@ class _PodProblem(FixProblem[Trial]):
         pods = [view.pod for key in edit.pods if (view := self.cluster.find(key)) is not None]
         if pods and all(pod.terminating for pod in pods):
             return EndDeletion(edit.node, edit.pods, tuple(p.metadata.finalizers for p in pods))
-        if not any(pod.metadata.controller and not pod.terminating for pod in pods):
+        if not edit.any_is_recreated(self.cluster):
             return edit
         if not all(pod.metadata.controller for pod in pods):
             return None

@@ -5,7 +5,8 @@ from collections.abc import Iterator, Sequence
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden
 from kschedx.api.record import Record
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.api.words import MAX_NAMES_LISTED, agree, format_count, join_names
+from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import ordinal, pods_of, rollable_owner
 from kschedx.cluster.restart_groups import stopped_with
 from kschedx.fixes.edits.edit import Edit, Wording
@@ -71,16 +72,19 @@ def eviction_sentences(edits: Sequence[Edit], keys: Sequence[str], words: Wordin
         yield f"It then evicts {words.pods(keys)}{later}."
     elif preempts:
         yield "It may later evict any pod of lower priority."
-    if clause := group_clause(keys, words.cluster.snapshot):
-        yield f"That {words.shorten(clause)}."
+    if clause := group_clause(keys, words.cluster.snapshot, words.namespace):
+        yield f"That {clause}."
     pods = filter(None, (words.cluster.snapshot.get(Pod, key) for key in keys))
     if lost := [pod.key for pod in pods if pod.metadata.controller is None]:
         yield f"Nothing recreates {words.names(lost)}."
 
 
-def group_clause(keys: Sequence[str], snapshot: Snapshot) -> str:
+def group_clause(keys: Sequence[str], snapshot: Snapshot, namespace: str = "") -> str:
     """Return how deleting pods affects others, as in "also stops a/b of the same group", or ""."""
     others = stopped_with(keys, snapshot)
     placed = [key for key in others if snapshot.all(Pod)[key].spec.node_name]
     verb = "also stops" if all(others[key] for key in placed) else "may also stop"
-    return f"{verb} {few_names(placed)} of the same group" if placed else ""
+    names = [relative_name(key, namespace) for key in placed]
+    if len(names) > MAX_NAMES_LISTED:
+        names = [*names[:2], f"{len(names) - 2} more"]
+    return f"{verb} {join_names(names)} of the same group" if placed else ""

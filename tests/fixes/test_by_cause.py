@@ -46,5 +46,5 @@ def test_the_host_name_is_the_node_itself() -> None:
     bare = [Node(metadata=ObjectMeta(name=name)) for name in "ab"]
 
     assert list(missing_labels(HOST, cluster(*bare))) == [
-        LabelNodes(HOST, (("a", "a"), ("b", "b")), "name")
+        LabelNodes(HOST, (("a", "a"), ("b", "b")), "")
     ]

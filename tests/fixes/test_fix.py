@@ -5,13 +5,14 @@ from typing import ClassVar
 
 import pytest
 
+from kschedx.cluster.names import relative_name
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.deletions import DeletePods
-from kschedx.fixes.edits.edit import Cost, Edit, Step
+from kschedx.fixes.edits.edit import Cost, KeyedEdit, Step
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import LabelNode, RemoveTaint, Uncordon
 from kschedx.fixes.edits.priority import RaisePriority
-from kschedx.fixes.fix import Fix, Fixes
+from kschedx.fixes.fix import Effect, Fix, Fixes
 from kschedx.fixes.prices import Dip
 from kschedx.render.text.fixes import render_fix, write_what_to_do
 from kschedx.render.text.page import Page, Style
@@ -23,17 +24,17 @@ CLUSTER = cluster(node("n1"), POD, pod("low", node="n1"))
 LONG = Step("x", "x", command="kubectl " + "x" * 100)
 
 
-class Unworded(Edit):
+class Unworded(KeyedEdit):
     code: ClassVar[str] = "unworded"
     cost: ClassVar[Cost] = Cost.REPAIRED
 
     @property
     def ask(self) -> str:
-        return "the owner of default/a"
+        return "the owner of a"
 
-    @property
-    def message(self) -> str:
-        return "swap default/a and other-default/b"
+    def message_in(self, namespace: str) -> str:
+        first, second = (relative_name(key, namespace) for key in ("default/a", "other-default/b"))
+        return f"swap {first} and {second}"
 
 
 def screen(fixes: Fixes, *, details: bool = False, **options) -> tuple[str, bool]:
@@ -64,7 +65,11 @@ def screen(fixes: Fixes, *, details: bool = False, **options) -> tuple[str, bool
             "Label n1 with a=b, if that is true of it. This places only 1 of the 3 waiting pods.",
         ),
         (
-            Fix((LabelNode("n1", "a", "b"),), effects=("It completes.",), dips=(Dip("web", 3, 2),)),
+            Fix(
+                (LabelNode("n1", "a", "b"),),
+                effects=(Effect("it completes"),),
+                dips=(Dip("web", 3, 2),),
+            ),
             "Label n1 with a=b, if that is true of it. It completes, but web drops from 3 to 2 "
             "Ready pods meanwhile.",
         ),

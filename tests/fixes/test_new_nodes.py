@@ -34,7 +34,7 @@ def full(host: Node, spec: Mapping[str, Any] | None = None) -> tuple[Object, ...
 
 def new_nodes(*objects: Object) -> list[str]:
     """Return the fixes that add a node, apart from those for a second cause."""
-    fixes = (fix for fix in fixes_for(*objects).items if NEEDED_TOO not in fix.sentences)
+    fixes = (fix for fix in fixes_for(*objects).items if str(NEEDED_TOO) not in fix.sentences)
     return [fix.message for fix in fixes if "add-node" in fix.codes]
 
 

@@ -60,7 +60,7 @@ def recreate_step(evidence: Evidence, *notes: str, verb: str = "Delete") -> Manu
     elif not kind.recreates_deleted_pods and not operator_of_pod(pod, evidence.snapshot):
         notes += (f"Check first that its {owner.kind} replaces a deleted pod, and does not fail.",)
     action = f"{verb} the pod, so that {evidence.workload_of(pod)} recreates it."
-    return ManualStep(action, notes, delete_command([pod.key]))
+    return ManualStep(action, notes, delete_command([pod.key]), deleted_pods=(pod.key,))
 
 
 def edit_step(edit: Edit, evidence: Evidence, *notes: str) -> ManualStep:

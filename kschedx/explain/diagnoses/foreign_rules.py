@@ -245,5 +245,6 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
         f"{start} the annotation {key} to an empty text{then}.",
         (f"All new pods of namespace {pod.namespace} may then use any node.",),
         join_commands([clear, *delete]),
+        deleted_pods=(pod.key,) if delete else (),
         confirm="" if annotation else kubectl("get", *OPENSHIFT_SCHEDULER, "-o", "yaml"),
     )

@@ -221,6 +221,7 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
         name = f"CronJob {top.name}"
         command = kubectl("delete", "job", job.name, "-n", pod.namespace)
         action = f"Delete Job {job.name}. The next run has the current template."
+        step = ManualStep(action, command=command)
     elif owner is not None and not owner.replaces_waiting_pods and pod.spec.node_name:
         old = (
             revision
@@ -233,6 +234,7 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
         ]
         name, command = object_name(owner, pod.namespace), delete_command([pod.key])
         action = f"Delete the pod, so that {name} recreates it from the current template."
+        step = ManualStep(action, command=command, deleted_pods=(pod.key,))
     else:
         return None
     changes = _relevant(changes, evidence, "")
@@ -246,7 +248,7 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
         sentences=(f"{name} has since {_tell(changes)}, but does not replace this pod.",),
         in_headline=True,
         outlook="Waiting will not help.",
-        steps=(ManualStep(action, command=command),),
+        steps=(step,),
     )
 
 

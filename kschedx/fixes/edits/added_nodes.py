@@ -173,10 +173,10 @@ class AddNode(Edit):
         place = _in_zone(self.added_nodes(words).zone)
         if self.needs_new_pool:
             return self._describe_new_kind(words, place)
-        action = f"{self._action(self.count, words)}{place}{self._own_labels(words)}"
+        action = f"{self._action(self.count, words)}{place}{self._extra_labels(words)}"
         if self.count_at_once:
-            return f"{action}, one at a time. All at once, it takes {self.count_at_once}."
-        return f"{action}."
+            return f"{action}, one at a time. All at once, it takes {self.count_at_once}"
+        return action
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         parts = [edit.added_nodes(words) for edit in (self, *others)]
@@ -187,29 +187,29 @@ class AddNode(Edit):
         for part in parts:
             zones[part.zone] += part.count
         if len(zones) == 1 or "" in zones:
-            return f"{action}{_in_zone(min(zones))}{self._own_labels(words)}."
+            return f"{action}{_in_zone(min(zones))}{self._extra_labels(words)}"
         shares = join_all([f"{zones[zone]}{_in_zone(zone)}" for zone in sorted(zones)])
-        return f"{action}{self._own_labels(words)}: {shares}."
+        return f"{action}{self._extra_labels(words)}: {shares}"
 
     def _action(self, count: int, words: Wording) -> str:
-        """Return words such as "Add 2 nodes to pool general (m6i.2xlarge)"."""
+        """Return words such as "add 2 nodes to pool general (m6i.2xlarge)"."""
         like, home = words.cluster.nodes[self.like].node, words.home
         pool, nodes = home.all_pools.by_node[self.like], format_count(count, "node")
         if pool.maximum is not None and (size := len(pool.nodes) + count) > pool.maximum:
             return (
-                f"Raise the maximum of pool {pool.name} from {pool.maximum} to {size}, "
+                f"raise the maximum of pool {pool.name} from {pool.maximum} to {size}, "
                 f"for {format_count(count, 'more node')}"
             )
         if home.speaks_of_pools and pool.nodes[1:]:
             if pool.is_labelled or home.all_pools.items[1:]:
-                return f"Add {nodes} to pool {pool.name} ({machine_type(like)})"
-            return f"Add {nodes} like the others ({machine_type(like)})"
+                return f"add {nodes} to pool {pool.name} ({machine_type(like)})"
+            return f"add {nodes} like the others ({machine_type(like)})"
         to_pool = f" to pool {pool.name}" if pool.is_labelled else ""
         return (
-            f"Add {agree(count, 'a node', nodes)} like {self.like} ({machine_size(like)}){to_pool}"
+            f"add {agree(count, 'a node', nodes)} like {self.like} ({machine_size(like)}){to_pool}"
         )
 
-    def _own_labels(self, words: Wording) -> str:
+    def _extra_labels(self, words: Wording) -> str:
         """Return a clause on the labels that the nodes need, and that their pool does not give."""
         labels, home = dict(self.labels), words.home
         if labels.keys() - {ZONE} or not home.speaks_of_pools:
@@ -242,26 +242,25 @@ class AddNode(Edit):
             rounded = sizes.keys() & _ROUND_AMOUNTS.keys()
             needs.append(f"at least {amounts}{' allocatable' if rounded else ''}")
         needs += [f"the label {key}={value}" for key, value in labels.items()]
-        more = f", with {join_all(needs)}" if needs else ""
-        size = f" It needs {self.count} nodes." if self.count > 1 else ""
+        having = f" with {join_all(needs)}" if needs else ""
+        more = f",{having}" if needs else ""
+        size = f". It needs {self.count} nodes" if self.count > 1 else ""
         kind = "worker node" if self.worker else "node"
         nodes = agree(self.count, f"a {kind}", f"{self.count} {kind}s")
         if pool:
-            return f"Add a {pool}{place}{more.removeprefix(',')}.{size}"
+            return f"add a {pool}{place}{having}{size}"
         if resized and not self.untainted:
             model = words.home.name(words.home.all_pools.by_node[self.like].nodes)
             return (
-                f"Add {nodes} larger than "
-                f"{f'those of {model}' if model else self.like}{place}{more}."
+                f"add {nodes} larger than "
+                f"{f'those of {model}' if model else self.like}{place}{more}"
             )
         if self.worker:
-            return (
-                f"Add {nodes}{'' if self.room else f' ({machine_size(like.node)})'}{place}{more}."
-            )
+            return f"add {nodes}{'' if self.room else f' ({machine_size(like.node)})'}{place}{more}"
         if self.untainted:
-            return f"Add a node pool without taints{place}{more}.{size}"
+            return f"add a node pool without taints{place}{more}{size}"
         model = f"{self.like} ({machine_size(like.node)})"
-        return f"Add {nodes} like {model}{place}, but with {join_all(needs)}."
+        return f"add {nodes} like {model}{place}, but with {join_all(needs)}"
 
     def _large_requests(self, words: Wording, like: NodeView) -> dict[str, int]:
         """Return the cpu and memory that a new node needs, if a usual node may lack them."""

@@ -124,4 +124,4 @@ class RaiseGroupMaximum(AutoscalerEdit):
         return f"{self.change} in node group {self.group}"
 
     def describe(self, words: Wording) -> str:
-        return f"Raise the maximum of node group {self.group} to {self.after} nodes."
+        return f"raise the maximum of node group {self.group} to {self.after} nodes"

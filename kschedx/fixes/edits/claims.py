@@ -20,7 +20,7 @@ from kschedx.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
-from kschedx.api.words import agree, as_sentence, few_names
+from kschedx.api.words import agree, few_names
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.claims import (
@@ -29,12 +29,13 @@ from kschedx.cluster.claims import (
     class_of,
     volume_of,
 )
+from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import controllers, template_owner, workload_kind
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import compact_json, join_commands, kubectl, replace_command
 from kschedx.fixes.edits.deletions import DeletePods
-from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, Cost, Edit, Step, Wording
+from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, Cost, Edit, KeyedEdit, Step, Wording
 from kschedx.fixes.recreation import (
     BINDING_ANNOTATIONS,
     copy_class_command,
@@ -244,7 +245,7 @@ class RecreateClaim(Edit):
         used = f"StorageClass {self.storage_class}"
         if _binding_late(self.storage_class, words.cluster):
             used = f"a copy of {used} that has WaitForFirstConsumer"
-        return f"Recreate claim {words.name(self.claim)} with {used}."
+        return f"recreate claim {words.name(self.claim)} with {used}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         evidence = "Its volume is newer than the pod, which has never had a node"
@@ -295,7 +296,7 @@ class LabelVolume(Edit):
         return f"label volume {self.volume} with {few_names(self.labels)}"
 
     def describe(self, words: Wording) -> str:
-        return as_sentence(f"{self.message}, if it is meant for this claim")
+        return f"{self.message}, if it is meant for this claim"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
@@ -321,8 +322,9 @@ class CorrectSelector(LabelVolume):
         return f"recreate claim {self.claim}, selecting {self.labels[0]}"
 
     def describe(self, words: Wording) -> str:
-        return as_sentence(
-            f"{words.shorten(self.message)}, if volume {self.volume} is meant for it"
+        return (
+            f"recreate claim {words.name(self.claim)}, selecting {self.labels[0]}, "
+            f"if volume {self.volume} is meant for it"
         )
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
@@ -331,7 +333,7 @@ class CorrectSelector(LabelVolume):
         return Step(self.code, self.message, command=recreate_claim_command(self.claim, spec))
 
 
-class ForgetNode(Edit):
+class ForgetNode(KeyedEdit):
     """An edit that removes a claim's selected-node annotation, which names a deleted node."""
 
     code: ClassVar[str] = "forget-node"
@@ -340,9 +342,9 @@ class ForgetNode(Edit):
     """The claim, as "namespace/name"."""
     node: str
 
-    @property
-    def message(self) -> str:
-        return f"remove the annotation that ties claim {self.claim} to the deleted node {self.node}"
+    def message_in(self, namespace: str) -> str:
+        claim = relative_name(self.claim, namespace)
+        return f"remove the annotation that ties claim {claim} to the deleted node {self.node}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         claim = cluster.snapshot.all(PersistentVolumeClaim)[self.claim]
@@ -357,7 +359,7 @@ class ForgetNode(Edit):
         return Step(self.code, self.message, target, command=command)
 
 
-class ProvideClaim(Edit):
+class ProvideClaim(KeyedEdit):
     """An edit that creates a missing claim, or gives an unbound claim a usable StorageClass."""
 
     code: ClassVar[str] = "provide-claim"
@@ -392,12 +394,12 @@ class ProvideClaim(Edit):
         former = "" if claim.takes_default else class_of(claim) or '""'
         return cls(key, storage_class, former, tuple(others))
 
-    @property
-    def message(self) -> str:
+    def message_in(self, namespace: str) -> str:
+        claim = relative_name(self.claim, namespace)
         if self.former == "":
-            return f"set StorageClass {self.storage_class} on claim {self.claim}"
+            return f"set StorageClass {self.storage_class} on claim {claim}"
         verb = "create" if self.former is None else "recreate"
-        return f"{verb} claim {self.claim} with StorageClass {self.storage_class}"
+        return f"{verb} claim {claim} with StorageClass {self.storage_class}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return (f"Do the same for {words.names(self.others)}.",) if self.others else ()

@@ -52,7 +52,7 @@ class CorrectNodeLabel(PodEdit):
 
     def describe(self, words: Wording) -> str:
         label = self.new_key if self.new_value is None else f"{self.new_key}={self.new_value}"
-        return f"Select the nodes with {label} instead, if these are meant."
+        return f"select the nodes with {label} instead, if these are meant"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         selector = dict(pod.spec.node_selector)
@@ -98,7 +98,7 @@ class CorrectValue(PodEdit):
         return f"change the {self.noun} {self.wrong} to {self.right}"
 
     def describe(self, words: Wording) -> str:
-        return as_sentence(f"{self.message} in {words.workload}")
+        return f"{self.message} in {words.workload}"
 
     def _operations(self, value: Any, path: str) -> Iterator[Operation]:
         """Yield the patch for a part of a manifest. The name of a resource is a key there."""
@@ -130,7 +130,7 @@ class UseDefaultScheduler(CorrectValue):
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
 
     def describe(self, words: Wording) -> str:
-        return f"Set schedulerName to {self.right} in {words.workload}, if that scheduler will do."
+        return f"set schedulerName to {self.right} in {words.workload}, if that scheduler will do"
 
 
 class LookInNamespace(PodEdit):
@@ -145,7 +145,7 @@ class LookInNamespace(PodEdit):
         return f"add namespace {self.namespace} to the pod affinity"
 
     def describe(self, words: Wording) -> str:
-        return f"Let the pod affinity look in namespace {self.namespace}, if it means that pod."
+        return f"let the pod affinity look in namespace {self.namespace}, if it means that pod"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         affinity = pod.spec.affinity
@@ -231,7 +231,7 @@ class UndoRollout(Edit):
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     workload: ObjectIdentity
     template: PodTemplate
-    action: str
+    clause: str
     command: str
 
     @classmethod
@@ -242,23 +242,23 @@ class UndoRollout(Edit):
             return None
         name, number = object_name(item, item.namespace), revision_number(previous)
         revision = f"revision {number}" if number else "its previous revision"
-        action = f"Roll {name} back to {revision}."
+        clause = f"roll {name} back to {revision}"
         target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
         to_revision = [f"--to-revision={number}"] if number else []
         command = kubectl("rollout", "undo", *target, *to_revision)
         if (source := deliverer(item, snapshot)) is not None:
-            action = f"Revert the last change of {name} in the source of {source.name}."
+            clause = f"revert the last change of {name} in the source of {source.name}"
             command = ""
             notes = item.metadata.annotations
             if not source.reverts and (release := notes.get(RELEASE_NAME)):
-                action = f"Roll back {source.name}, which undoes all of its last upgrade."
+                clause = f"roll back {source.name}, which undoes all of its last upgrade"
                 command = helm_rollback(release, notes.get(RELEASE_NAMESPACE, item.namespace))
         elif item.paused or BY_TYPE[type(item)].custom:  # kubectl refuses to roll these back
             command = ""
-        return cls(ObjectIdentity.of(item), template_of_revision(previous), action, command)
+        return cls(ObjectIdentity.of(item), template_of_revision(previous), clause, command)
 
     def __hash__(self) -> int:
-        return hash(self.action)  # a template has no hash
+        return hash(self.clause)  # a template has no hash
 
     @property
     def message(self) -> str:
@@ -266,7 +266,12 @@ class UndoRollout(Edit):
         return f"undo the last change of {target.kind} {target.namespace}/{target.name}"
 
     def describe(self, words: Wording) -> str:
-        return self.action
+        return self.clause
+
+    @property
+    def action(self) -> str:
+        """The instruction as a sentence, for a `ManualStep`."""
+        return as_sentence(self.clause)
 
     def apply_to_workload(self, workload: W) -> W:
         return workload.with_template(self.template)

@@ -10,7 +10,7 @@ from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import Quantity
 from kschedx.api.record import replace
 from kschedx.api.scheduling import PriorityClass
-from kschedx.api.words import as_sentence, few_names, join_names
+from kschedx.api.words import few_names, join_names
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Templated
 from kschedx.cluster.ownership import template_owner
@@ -91,7 +91,7 @@ class CompleteSecurityContext(UnreadFieldEdit):
         return f"set {', '.join(_MISSING[rule][0] for rule in self.rules)} in securityContext"
 
     def describe(self, words: Wording) -> str:
-        return f"Set the missing fields of securityContext in {words.workload}."
+        return f"set the missing fields of securityContext in {words.workload}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         caveat = "If an image runs as root, it also needs runAsUser."
@@ -166,7 +166,7 @@ class SetResources(PodEdit):
 
     def describe_with(self, others: Any, words: Wording) -> str:
         fields = dict.fromkeys(f"{edit.side}.{edit.resource}" for edit in (self, *others))
-        return f"Set {join_names(list(fields))} in {words.workload}."
+        return f"set {join_names(list(fields))} in {words.workload}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         is_limit = self.side == "limits"
@@ -215,7 +215,7 @@ class RemovePriorityClass(PodEdit):
     message: ClassVar[str] = "remove priorityClassName"
 
     def describe(self, words: Wording) -> str:
-        return as_sentence(f"{self.message} from {words.workload}, if the default priority will do")
+        return f"{self.message} from {words.workload}, if the default priority will do"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(priority_class_name="")

@@ -27,13 +27,17 @@ class DeletePods(Edit):
         return f"delete {' and '.join(self.pods)} on {self.node}"
 
     def describe(self, words: Wording) -> str:
-        return f"Delete {words.pods(self.pods)} on {self.node}."
+        return f"delete {words.pods(self.pods)} on {self.node}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return (f"Ask {agree(len(self.pods), 'its owner', 'their owners')} first.",)
 
+    def any_is_recreated(self, cluster: ClusterView) -> bool:
+        pods = (view.pod for view in map(cluster.find, self.pods) if view is not None)
+        return any(pod.metadata.controller and not pod.terminating for pod in pods)
+
     def warning(self, words: Wording, harm: str) -> str:
-        if not harm.startswith("nothing recreates"):
+        if self.any_is_recreated(words.cluster):
             return f"Avoid deleting {words.pods(self.pods)}: {harm}."
         they = agree(len(self.pods), "it has", "they have")
         return (
@@ -70,8 +74,8 @@ class EndDeletion(DeletePods):
         return f"{' and '.join(ways)} on {self.node}, which {are} terminating already"
 
     def describe(self, words: Wording) -> str:
-        verb = "Remove the finalizers of" if any(self.finalizers) else "Force-delete"
-        return f"{verb} {words.pods(self.pods)} on {self.node}."
+        verb = "remove the finalizers of" if any(self.finalizers) else "force-delete"
+        return f"{verb} {words.pods(self.pods)} on {self.node}"
 
     def warning(self, words: Wording, harm: str) -> str:
         verb = "removing the finalizers of" if any(self.finalizers) else "force-deleting"
@@ -104,14 +108,14 @@ class RecreatePods(Edit):
 
     def describe(self, words: Wording) -> str:
         they = agree(len(self.pods), "it is", "they are")
-        action = "Once the change is applied, delete" if words.new else "Delete"
+        action = "once the change is applied, delete" if words.new else "delete"
         return (
-            f"{action} {words.names(self.pods)}, "
-            f"so that {they} recreated from the current template."
+            f"{action} {words.names(self.pods)}, so that {they} recreated from the current template"
         )
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(Pod, self.pods)
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        return Step(self.code, self.message, command=delete_command(self.pods))
+        command = delete_command(self.pods)
+        return Step(self.code, self.message, command=command, deleted_pods=self.pods)

@@ -25,6 +25,7 @@ from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.cluster.device_claims import device_claim_name
+from kschedx.cluster.names import relative_name
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import (
@@ -34,7 +35,7 @@ from kschedx.fixes.commands import (
     kubectl,
     replace_command,
 )
-from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Step, Wording
+from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, KeyedEdit, Step, Wording
 
 R = TypeVar("R", ExactDeviceRequest, DeviceSubRequest)
 
@@ -87,8 +88,8 @@ class DeviceEdit(Edit):
         recreate = replace_command(_arguments("resourceclaimtemplate", template), patch)
         # The pod's claim was made from the old template.
         delete = delete_command([pod.key]) if pod.metadata.controller is not None else ""
-        command = join_commands([recreate, delete])
-        return Step(self.code, self.message, ObjectIdentity.of(template), patch, command)
+        command, target = join_commands([recreate, delete]), ObjectIdentity.of(template)
+        return Step(self.code, self.message, target, patch, command, deleted_pods=(pod.key,))
 
 
 def _arguments(kind: str, item: Object) -> tuple[str, ...]:
@@ -174,7 +175,7 @@ class TolerateDeviceTaint(DeviceEdit):
         return replace(request, tolerations=(*request.tolerations, toleration))
 
 
-class DeleteDeviceClaim(Edit):
+class DeleteDeviceClaim(KeyedEdit):
     """An edit that deletes an unused ResourceClaim, to free the devices that it holds."""
 
     code: ClassVar[str] = "delete-device-claim"
@@ -187,9 +188,8 @@ class DeleteDeviceClaim(Edit):
     def ask(self) -> str:
         return f"the owner of claim {self.claim}"
 
-    @property
-    def message(self) -> str:
-        return f"delete claim {self.claim}, which no pod uses"
+    def message_in(self, namespace: str) -> str:
+        return f"delete claim {relative_name(self.claim, namespace)}, which no pod uses"
 
     def warning(self, words: Wording, harm: str) -> str:
         return f"Avoid deleting claim {words.name(self.claim)}: {harm}."
@@ -281,8 +281,8 @@ class ServeResource(DeviceClassEdit):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Set extendedResourceName in DeviceClass {self.device_class}, so that its devices "
-            f"serve requests for {self.resource} without a device plugin."
+            f"set extendedResourceName in DeviceClass {self.device_class}, so that its devices "
+            f"serve requests for {self.resource} without a device plugin"
         )
 
     def apply_to_class(self, spec: DeviceClassSpec) -> DeviceClassSpec:

@@ -47,14 +47,18 @@ class AddDrainOptions(Edit):
     def ask(self) -> str:
         if not self.with_data:
             return "the owners of the PodDisruptionBudgets" if BYPASS in self.added else ""
-        return f"the owner of {join_names(self.with_data)} whether the data in emptyDir may be lost"
+        return f"the owner of {join_names(self.with_data)}"
+
+    @property
+    def question(self) -> str:
+        return "whether the data in emptyDir may be lost" if self.with_data else ""
 
     @property
     def message(self) -> str:
         return f"add {join_names(self.added)}"
 
     def describe(self, words: Wording) -> str:
-        return f"Add {join_names(self.added)} to the drain command."
+        return f"add {join_names(self.added)} to the drain command"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         caveats = []
@@ -94,12 +98,12 @@ class RestartElsewhere(Edit):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Cordon {few_names(self.nodes)}, and restart Deployment {words.name(self.deployment)}."
+            f"cordon {few_names(self.nodes)}, and restart Deployment {words.name(self.deployment)}"
         )
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         names = few_names([words.name(each.deployment) for each in (self, *others)])
-        return f"Cordon {few_names(self.nodes)}, and restart Deployments {names}."
+        return f"cordon {few_names(self.nodes)}, and restart Deployments {names}"
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         namespace, _, name = self.deployment.partition("/")
@@ -145,12 +149,12 @@ class AddReplicaForDrain(Edit):
     def describe(self, words: Wording) -> str:
         name = f"{self.kind} {words.name(self.workload)}"
         return (
-            f"Scale {name} from {self.before} to {self.replicas} replicas until the drain is over."
+            f"scale {name} from {self.before} to {self.replicas} replicas until the drain is over"
         )
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         names = few_names([words.name(each.workload) for each in (self, *others)])
-        return f"Add a replica to {names} until the drain is over."
+        return f"add a replica to {names} until the drain is over"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return (*_why_cordon(self.nodes), "Ask the owner first.")
@@ -230,12 +234,12 @@ class EvictUnhealthyPods(BudgetEdit):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Let PodDisruptionBudget {words.name(self.budget)} allow the "
-            "eviction of pods that are not Ready."
+            f"let PodDisruptionBudget {words.name(self.budget)} allow the "
+            "eviction of pods that are not Ready"
         )
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        return f"Let {self.name_with(others, words)} allow the eviction of pods that are not Ready."
+        return f"let {self.name_with(others, words)} allow the eviction of pods that are not Ready"
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         spec = replace(budget.spec, unhealthy_pod_eviction_policy="AlwaysAllow")
@@ -253,12 +257,12 @@ class AllowOneEviction(BudgetEdit):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Let PodDisruptionBudget {words.name(self.budget)} allow "
-            "one eviction (maxUnavailable 1)."
+            f"let PodDisruptionBudget {words.name(self.budget)} allow "
+            "one eviction (maxUnavailable 1)"
         )
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
-        return f"Let {self.name_with(others, words)} allow one eviction (maxUnavailable 1)."
+        return f"let {self.name_with(others, words)} allow one eviction (maxUnavailable 1)"
 
     def apply_to_budget(self, budget: PodDisruptionBudget) -> PodDisruptionBudget:
         return replace(budget, spec=replace(budget.spec, min_available=None, max_unavailable=1))
@@ -321,8 +325,8 @@ class RespectCordon(PodEdit):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Let {self.workload} tolerate only the NoSchedule taints that it needs, "
-            "and not the cordon."
+            f"let {self.workload} tolerate only the NoSchedule taints that it needs, "
+            "and not the cordon"
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:
@@ -390,7 +394,7 @@ class SetOperatorField(Edit):
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         if any(other.setting != self.setting for other in others):
             return ""
-        return f"Set {self.setting} in {few_names([each.resource for each in (self, *others)])}."
+        return f"set {self.setting} in {few_names([each.resource for each in (self, *others)])}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return ("Ask the owner first.", *([] if self._is_compared else [NOT_COMPARED]))
@@ -400,7 +404,7 @@ class SetOperatorField(Edit):
         return (self.group, self.target.kind) in COMPARED
 
     def warning(self, words: Wording, harm: str) -> str:
-        return f"Avoid {self.setting} in {self.resource}: {harm.replace(self.resource, 'it')}."
+        return f"Avoid {self.setting} in {self.resource}: {harm}."
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         change: Any = self.value

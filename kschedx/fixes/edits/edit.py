@@ -10,7 +10,7 @@ from kschedx.api.json_patch import Operation, json_patch
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, as_sentence, few_names
+from kschedx.api.words import agree, few_names
 from kschedx.api.workloads.workload import Templated
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import relative_name, workload_name
@@ -20,6 +20,7 @@ from kschedx.cluster.template_differences import TemplateDifferences
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import ResourcePatch, patch_command
+from kschedx.fixes.owners import Operated
 from kschedx.fixes.recreation import recreatable, recreate_command, written_spec
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
@@ -32,8 +33,8 @@ class Wording(Record, dict=True):
     cluster: ClusterView
     namespace: str
     """The namespace to omit from object names; empty to always show the namespace."""
-    workload: str
-    """The pod's workload, such as "Deployment web"; "the pod" if an operator owns it."""
+    source: Operated | str = ""
+    """What defines the pod's spec, such as "Deployment web"; empty if an operator has made it."""
     alone: bool = True
     """Whether the edit being described gets the pod a node by itself, without other edits."""
     new: bool = False
@@ -48,6 +49,10 @@ class Wording(Record, dict=True):
     @cached_property
     def home(self) -> Home:
         return Home(self.pod, self.cluster)
+
+    @property
+    def workload(self) -> str:
+        return str(self.source or "the pod")
 
     def name(self, key: str) -> str:
         """Return "namespace/name" without the namespace if that is the pod's own."""
@@ -75,12 +80,6 @@ class Wording(Record, dict=True):
         if unit.number(after) != unit.number(after, needed=True):
             unit = Unit.of(resource, after, [before, 1])
         return unit.number(before, needed=True), unit.number(after)
-
-    def shorten(self, text: str) -> str:
-        """Return a message without the pod's own namespace in front of names."""
-        if not self.namespace:
-            return text
-        return re.sub(rf"(?<!\S){re.escape(self.namespace)}/", "", text)
 
 
 W = TypeVar("W", bound=Templated)
@@ -194,6 +193,10 @@ class Step(Record):
     """
     resource_patch: Hidden[ResourcePatch | None] = None
     """The change as a patch of the operator's custom resource; None if its field is not certain."""
+    deleted_pods: Hidden[tuple[str, ...]] = ()
+    """The pods that `command` deletes, so that they are recreated, as "namespace/name"."""
+    may_be_gone: Hidden[bool] = False
+    """Whether the controller may have replaced the pod to delete by then."""
 
     @published
     def by_hand(self) -> str:
@@ -261,6 +264,11 @@ class Edit(Record):
         return ""
 
     @property
+    def question(self) -> str:
+        """What to ask them, such as "whether n1 has a=b"; empty if they only have to agree."""
+        return ""
+
+    @property
     def rule(self) -> tuple[str, ...]:
         """A key for the placement rule that the edit loosens, such as the pod's node affinity.
 
@@ -275,8 +283,11 @@ class Edit(Record):
         raise NotImplementedError
 
     def describe(self, words: Wording) -> str:
-        """Return the edit as an instruction for the user, normally one sentence."""
-        return as_sentence(words.shorten(self.message))
+        """Return the edit as an instruction for the user, normally one clause.
+
+        It lacks the first capital and the last full stop, so that "Also" can precede it.
+        """
+        return self.message
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         """Return one instruction for this edit and others of its kind; empty if each needs one."""
@@ -291,7 +302,7 @@ class Edit(Record):
         """Return sentences on the edit's drawbacks, and on whose approval it needs."""
         if self.fixed_caveats is not None:
             return self.fixed_caveats
-        return (f"Ask {words.shorten(self.ask)} first.",) if self.ask else ()
+        return (f"Ask {self.ask} first.",) if self.ask else ()
 
     def warning(self, words: Wording, harm: str) -> str:
         """Return a sentence that begins with "Avoid" and warns of the edit's `harm`.
@@ -333,6 +344,21 @@ class Edit(Record):
         place = kind or target.kind, target.namespace, target.name
         command = patch_command(*place, patch) if patch else ""
         return Step(self.code, self.message, target, patch, command)
+
+
+class KeyedEdit(Edit):
+    """Base class of the edits whose message has a "namespace/name", which people see shortened."""
+
+    def message_in(self, namespace: str) -> str:
+        """Return the message, with names that omit this namespace."""
+        raise NotImplementedError
+
+    @property
+    def message(self) -> str:
+        return self.message_in("")
+
+    def describe(self, words: Wording) -> str:
+        return self.message_in(words.namespace)
 
 
 Edits = tuple[Edit, ...]

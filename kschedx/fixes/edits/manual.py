@@ -3,7 +3,9 @@
 from typing import ClassVar
 
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
 from kschedx.cluster.views import ClusterView
+from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, Edits, Step
 
 
@@ -38,6 +40,10 @@ class ManualStep(Edit):
     """
     prefers_anti_affinity: bool = False
     """Whether the step makes the pod's required anti-affinity preferred."""
+    saves_input: bool = False
+    """Whether the step only saves objects that kschedx has not read."""
+    deleted_pods: tuple[str, ...] = ()
+    """The pods that `command` deletes, as "namespace/name"."""
     why_untested: str = "A replay cannot test this."
 
     @property
@@ -57,9 +63,16 @@ class ManualStep(Edit):
         """The step's commands, which depend on no pod."""
         if not (self.changes or self.confirm):  # a step's `command` always changes something
             return Step(self.code, self.message, confirm=self.command)
-        return Step(self.code, self.message, command=self.command, confirm=self.confirm)
+        step = Step(self.code, self.message, command=self.command, confirm=self.confirm)
+        return replace(step, deleted_pods=self.deleted_pods)
 
 
 def reading_step(action: str, command: str = "", *notes: str) -> ManualStep:
     """Return a step that changes nothing, with the command that shows what to read."""
     return ManualStep(action, notes, confirm=command, changes=False)
+
+
+def saving_step(action: str, resources: str, *notes: str) -> ManualStep:
+    """Return the step that saves objects, such as "nodes,pods", in the file more.json."""
+    command = f"{kubectl('get', resources, '-o', 'json')} -A > more.json"
+    return ManualStep(action, notes, confirm=command, changes=False, saves_input=True)

@@ -62,14 +62,14 @@ class MovePod(Edit):
         pod = words.cluster.snapshot.all(Pod)[self.pod]
         is_replica = self.price is Price.HARMLESS
         ready = f", and {ready_clause(pod, words.cluster)}" if is_replica else ""
-        return f"Move {words.pods([self.pod])} off {self.node} {_HOW}. It fits elsewhere{ready}."
+        return f"move {words.pods([self.pod])} off {self.node} {_HOW}. It fits elsewhere{ready}"
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         moves = self, *others
         nodes = few_names(list(dict.fromkeys(move.node for move in moves)))
         pods = words.pods(move.pod for move in moves)
         count = format_count(len(moves), "pod")
-        return f"Move {count} off {nodes} {_HOW}: {pods}. Each fits elsewhere."
+        return f"move {count} off {nodes} {_HOW}: {pods}. Each fits elsewhere"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         pod = cluster.snapshot.all(Pod)[self.pod]

@@ -20,13 +20,10 @@ _MAX_NAMED_NODES: Final = 3
 class NodeEdit(Edit):
     """Base class of the edits of one node."""
 
+    ask: ClassVar[str] = NODE_OWNER
     cost: ClassVar[Cost] = Cost.NODE_CHANGED
     fixed_caveats: ClassVar[tuple[str, ...]] = ("Whoever runs the nodes must agree.",)
     node: str
-
-    @property
-    def ask(self) -> str:
-        return NODE_OWNER
 
     def apply_to_node(self, node: Node) -> Node:
         raise NotImplementedError
@@ -56,17 +53,15 @@ class Uncordon(NodeEdit):
 
     def describe(self, words: Wording) -> str:
         if is_dedicated_control_plane(self.node, words.cluster):
-            fits = " The pod then fits there." if words.alone else ""
-            return f"Uncordon {self.node}, if the control plane may run workloads.{fits}"
+            fits = ". The pod then fits there" if words.alone else ""
+            return f"uncordon {self.node}, if the control plane may run workloads{fits}"
         if not words.alone:
-            return f"Uncordon {self.node}, if it can be used again."
-        return (
-            f"Find out why {self.node} was cordoned. If it can be used again, the pod fits there."
-        )
+            return f"uncordon {self.node}, if it can be used again"
+        return f"find out why {self.node} was cordoned. If it can be used again, the pod fits there"
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         nodes = few_names([each.node for each in (self, *others)])
-        return f"Uncordon {nodes}, if they can be used again."
+        return f"uncordon {nodes}, if they can be used again"
 
     def apply_to_node(self, node: Node) -> Node:
         return node.with_cordon(unschedulable=False)
@@ -95,7 +90,7 @@ class RemoveTaint(NodeEdit):
         return f"remove taint {self.taint} from {self.node}"
 
     def describe(self, words: Wording) -> str:
-        return f"Remove the taint {self.taint} from {self.node}."
+        return f"remove the taint {self.taint} from {self.node}"
 
     def apply_to_node(self, node: Node) -> Node:
         return node.without_taint(self.taint)
@@ -113,15 +108,15 @@ class LabelNode(NodeEdit):
     value: str
 
     @property
-    def ask(self) -> str:
-        return f"{NODE_OWNER} whether {self.node} has {self.key}={self.value}"
+    def question(self) -> str:
+        return f"whether {self.node} has {self.key}={self.value}"
 
     @property
     def message(self) -> str:
         return f"label {self.node} {self.key}={self.value}"
 
     def describe(self, words: Wording) -> str:
-        return f"Label {self.node} with {self.key}={self.value}, if that is true of it."
+        return f"label {self.node} with {self.key}={self.value}, if that is true of it"
 
     def apply_to_node(self, node: Node) -> Node:
         return node.with_label(self.key, self.value)
@@ -143,8 +138,8 @@ class RaiseMaxPods(NodeEdit):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Raise maxPods on {self.node} from {self.before} to {self.after} in the "
-            "kubelet configuration, and restart the kubelet."
+            f"raise maxPods on {self.node} from {self.before} to {self.after} in the "
+            "kubelet configuration, and restart the kubelet"
         )
 
     def apply_to_node(self, node: Node) -> Node:
@@ -166,19 +161,19 @@ class LabelNodes(Edit):
     values: tuple[tuple[str, str], ...]
     """The label's value for each node, as (node, value), in the cluster's order."""
     source: str
-    """The label from which each node's value is copied, or "name" for the node's name."""
+    """The label from which each node's value is copied; empty for the node's name."""
 
     @property
     def message(self) -> str:
         nodes = [node for node, _ in self.values]
         named = join_names(nodes) if len(nodes) <= _MAX_NAMED_NODES else f"{len(nodes)} nodes"
         values = " or ".join(self._by_value())
-        return f"label {named} {self.key}={values} (copied from {self.source})"
+        return f"label {named} {self.key}={values} (copied from {self.source or 'name'})"
 
     def describe(self, words: Wording) -> str:
         nodes = few_names([node for node, _ in self.values])
-        source = "its name" if self.source == "name" else f"the label {self.source}"
-        return f"Give {nodes} the label {self.key}, with the value of {source}."
+        source = f"the label {self.source}" if self.source else "its name"
+        return f"give {nodes} the label {self.key}, with the value of {source}"
 
     def _by_value(self) -> dict[str, list[str]]:
         nodes: dict[str, list[str]] = {}

@@ -17,7 +17,7 @@ from kschedx.api.pod import (
     TopologySpreadConstraint,
 )
 from kschedx.api.record import replace
-from kschedx.api.words import as_sentence, noun_and_names
+from kschedx.api.words import noun_and_names
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.ownership import is_one_per_node
@@ -41,6 +41,8 @@ class AddToleration(PodEdit):
     """An edit that adds a toleration for one taint to the pod."""
 
     code: ClassVar[str] = "add-toleration"
+    ask: ClassVar[str] = NODE_OWNER
+    question: ClassVar[str] = "whether the pod may use them"
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
     needs_diff: ClassVar[bool] = True
     fixed_caveats: ClassVar[tuple[str, ...]] = ()
@@ -49,22 +51,18 @@ class AddToleration(PodEdit):
     effect: str
 
     @property
-    def ask(self) -> str:
-        return f"{NODE_OWNER} whether the pod may use them"
-
-    @property
     def message(self) -> str:
         return f"tolerate {Taint(self.key, self.value, self.effect)}"
 
     def describe(self, words: Wording) -> str:
         if self.is_spot:
-            return "Let the pod run on spot nodes, if it may be interrupted at short notice."
+            return "let the pod run on spot nodes, if it may be interrupted at short notice"
         if (purpose := purpose_of(self.key, self.value)) is not None and purpose.proviso:
-            return f"Let the pod run on {purpose.kind} nodes, {purpose.proviso}."
+            return f"let the pod run on {purpose.kind} nodes, {purpose.proviso}"
         if self.key.endswith("/arch"):
-            return f"Let the pod run on {self.value} nodes, if its images are built for them."
+            return f"let the pod run on {self.value} nodes, if its images are built for them"
         taint = Taint(self.key, self.value, self.effect)
-        return f"Tolerate the taint {taint}, if whoever runs those nodes agrees."
+        return f"tolerate the taint {taint}, if whoever runs those nodes agrees"
 
     @property
     def is_spot(self) -> bool:
@@ -95,8 +93,8 @@ class DropNodeSelector(PodEdit):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Remove {self.key}={self.value} from the nodeSelector of {words.workload}, "
-            "if it can do without."
+            f"remove {self.key}={self.value} from the nodeSelector of {words.workload}, "
+            "if it can do without"
         )
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
@@ -135,7 +133,7 @@ class DropNodeName(PodEdit):
         return f"remove nodeName {self.node}"
 
     def describe(self, words: Wording) -> str:
-        return f"Remove nodeName from {words.workload}, so that the scheduler chooses a node."
+        return f"remove nodeName from {words.workload}, so that the scheduler chooses a node"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_spec(node_name="")
@@ -166,10 +164,10 @@ class DropNodeAffinity(AffinityEdit):
 
     @property
     def message(self) -> str:
-        return f"remove the required node affinity {self.required}".rstrip()
+        return " ".join(filter(None, ("remove the required node affinity", self.required)))
 
     def describe(self, words: Wording) -> str:
-        return f"Remove the required node affinity of {words.workload}, if it can do without."
+        return f"remove the required node affinity of {words.workload}, if it can do without"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return _left_behind(words.pod)
@@ -202,7 +200,7 @@ class WidenNodeAffinity(AffinityEdit):
         return _left_behind(words.pod)
 
     def describe(self, words: Wording) -> str:
-        return f"Let the node affinity of {words.workload} accept {self.key}={self.value} too."
+        return f"let the node affinity of {words.workload} accept {self.key}={self.value} too"
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.with_accepted_value(self.key, self.value)
@@ -234,7 +232,7 @@ class DropPodAffinity(AffinityEdit):
 
     def describe(self, words: Wording) -> str:
         side = "anti-affinity" if self.anti else "affinity"
-        return f"Remove the required {side} to pods with {self.selector} from {words.workload}."
+        return f"remove the required {side} to pods with {self.selector} from {words.workload}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         domain = domain_word(self.topology_key)
@@ -269,8 +267,7 @@ class WidenPodAffinity(AffinityEdit):
     def describe(self, words: Wording) -> str:
         wider, before = domain_word(self.wider), domain_word(self.topology_key)
         return (
-            f"Require only the same {wider} as the pods with {self.selector}, "
-            f"not the same {before}."
+            f"require only the same {wider} as the pods with {self.selector}, not the same {before}"
         )
 
     def loosen(self, affinity: Affinity) -> Affinity:
@@ -291,7 +288,7 @@ class KeepOnOneNode(PodEdit):
         return f"keep all its pods on one node (required pod affinity to {labels})"
 
     def describe(self, words: Wording) -> str:
-        return f"Keep all pods of {words.workload} on one node, with a pod affinity."
+        return f"keep all pods of {words.workload} on one node, with a pod affinity"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         term = PodAffinityTerm(HOSTNAME, LabelSelector(dict(self.labels)))
@@ -314,7 +311,7 @@ class RunBeside(KeepOnOneNode):
         return f"run on the same node as {self.other}, with a pod affinity"
 
     def describe(self, words: Wording) -> str:
-        return as_sentence(f"let {words.workload} {self.message}")
+        return f"let {words.workload} {self.message}"
 
 
 # Topology spread
@@ -359,7 +356,7 @@ class RaiseMaxSkew(SpreadEdit):
     def describe(self, words: Wording) -> str:
         several = sum(map(is_hard, words.pod.spec.topology_spread_constraints)) > 1
         over = f" for each {domain_word(self.topology_key)}" if several else ""
-        return f"Raise maxSkew{over} from {self.before} to {self.after}."
+        return f"raise maxSkew{over} from {self.before} to {self.after}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         domain = domain_word(self.topology_key)
@@ -386,7 +383,7 @@ class HonorTaints(SpreadEdit):
         return f"set nodeTaintsPolicy: Honor in the spread over {self.topology_key}"
 
     def describe(self, words: Wording) -> str:
-        return "Leave tainted nodes out of the count."
+        return "leave tainted nodes out of the count"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
         return replace(constraint, node_taints_policy="Honor")
@@ -405,7 +402,7 @@ class LowerMinDomains(SpreadEdit):
         return f"lower minDomains over {self.topology_key} from {self.before} to {self.after}"
 
     def describe(self, words: Wording) -> str:
-        return f"Lower minDomains from {self.before} to {self.after}."
+        return f"lower minDomains from {self.before} to {self.after}"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
         return replace(constraint, min_domains=self.after)
@@ -423,7 +420,7 @@ class SpreadIfPossible(SpreadEdit):
         return f"set whenUnsatisfiable: {_ANYWAY} in the spread over {self.topology_key}"
 
     def describe(self, words: Wording) -> str:
-        return f"Make the spread rule a preference ({_ANYWAY})."
+        return f"make the spread rule a preference ({_ANYWAY})"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return (f"The pods may then share one {domain_word(self.topology_key)}.",)
@@ -458,7 +455,7 @@ class CountOwnRevision(SpreadEdit):
 
     def describe(self, words: Wording) -> str:
         rule = "anti-affinity" if self.apart else "spread rule"
-        return f"Let the {rule} count only the pods of the same revision."
+        return f"let the {rule} count only the pods of the same revision"
 
     def apply_to_constraint(self, constraint: TopologySpreadConstraint) -> TopologySpreadConstraint:
         return replace(constraint, match_label_keys=self._keys(constraint))
@@ -502,7 +499,7 @@ class DropHostPort(PodEdit):
         return f"remove host port {self.port}/{self.protocol}"
 
     def describe(self, words: Wording) -> str:
-        return f"Remove the host port {self.port} from {words.workload}."
+        return f"remove the host port {self.port} from {words.workload}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(
@@ -523,7 +520,7 @@ class ChangeHostPort(PodEdit):
         return f"change host port {self.port}/{self.protocol} to {self.new_port}"
 
     def describe(self, words: Wording) -> str:
-        return f"Give {words.workload} another host port, such as {self.new_port}."
+        return f"give {words.workload} another host port, such as {self.new_port}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         if words.pod.spec.host_network:
@@ -561,7 +558,7 @@ class LeaveHostNetwork(PodEdit):
     message: ClassVar[str] = "set hostNetwork: false and remove every host port"
 
     def describe(self, words: Wording) -> str:
-        return f"Turn off hostNetwork in {words.workload} and remove its host ports."
+        return f"turn off hostNetwork in {words.workload} and remove its host ports"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         without = pod.with_spec(host_network=False)

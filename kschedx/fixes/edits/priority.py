@@ -41,7 +41,7 @@ class RaisePriority(PodEdit):
         return f"use {self.class_words}"
 
     def describe(self, words: Wording) -> str:
-        return f"Give {words.workload} a higher priority, with {self.class_words}."
+        return f"give {words.workload} a higher priority, with {self.class_words}"
 
     def warning(self, words: Wording, harm: str) -> str:
         """Warn only for a DaemonSet, for which a PriorityClass is the usual remedy."""
@@ -76,8 +76,8 @@ class AllowPreemption(RaisePriority):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Let {words.workload} preempt: "
-            f"give it {self.class_words} with preemptionPolicy PreemptLowerPriority."
+            f"let {words.workload} preempt: "
+            f"give it {self.class_words} with preemptionPolicy PreemptLowerPriority"
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:

@@ -9,11 +9,12 @@ from kschedx.api.quantity import amount, exact, show
 from kschedx.api.record import replace
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup, Queue
 from kschedx.api.words import format_count, join_names
+from kschedx.cluster.names import relative_name
 from kschedx.cluster.pod_groups import JOB
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import compact_json, kubectl
-from kschedx.fixes.edits.edit import Cost, Edit, Step, Wording
+from kschedx.fixes.edits.edit import Cost, Edit, KeyedEdit, Step, Wording
 
 _GROUP: Final = "podgroup.scheduling.volcano.sh"
 
@@ -67,7 +68,7 @@ class _RaiseAmounts(QueueEdit):
 
     def describe(self, words: Wording) -> str:
         amounts = join_names([f"{show(name, after)} {name}" for name, _, after in self.limits])
-        return f"Raise {self.phrase.format(self.queue)} to {amounts}."
+        return f"raise {self.phrase.format(self.queue)} to {amounts}"
 
     def spec(self) -> Mapping[str, Any]:
         return {self.field: {name: exact(name, after) for name, _, after in self.limits}}
@@ -126,7 +127,7 @@ class OpenQueue(QueueEdit):
         return Step(self.code, self.message, command=command)
 
 
-class GroupEdit(Edit):
+class GroupEdit(KeyedEdit):
     """Base class of the edits of one PodGroup."""
 
     cost: ClassVar[Cost] = Cost.RULE_LOOSENED
@@ -166,10 +167,9 @@ class LowerMinMember(GroupEdit):
     before: int
     after: int
 
-    @property
-    def message(self) -> str:
-        pods = format_count(self.after, "pod")
-        return f"let PodGroup {self.group} start with {pods} instead of {self.before}"
+    def message_in(self, namespace: str) -> str:
+        group, pods = relative_name(self.group, namespace), format_count(self.after, "pod")
+        return f"let PodGroup {group} start with {pods} instead of {self.before}"
 
     def _resources(self, group: PodGroup) -> dict[str, str] | None:
         """Return the group's minResources scaled to the new minMember, assuming equal requests."""
@@ -200,9 +200,8 @@ class ChangeQueue(GroupEdit):
     cost: ClassVar[Cost] = Cost.REPAIRED
     queue: str
 
-    @property
-    def message(self) -> str:
-        return f"use queue {self.queue} in PodGroup {self.group}"
+    def message_in(self, namespace: str) -> str:
+        return f"use queue {self.queue} in PodGroup {relative_name(self.group, namespace)}"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
@@ -219,9 +218,9 @@ class RaiseGroupPriority(GroupEdit):
     priority: int
     priority_class: str
 
-    @property
-    def message(self) -> str:
-        return f"give PodGroup {self.group} PriorityClass {self.priority_class} ({self.priority})"
+    def message_in(self, namespace: str) -> str:
+        group = relative_name(self.group, namespace)
+        return f"give PodGroup {group} PriorityClass {self.priority_class} ({self.priority})"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         group = self._group(cluster)
@@ -246,9 +245,8 @@ class SuspendJob(GroupEdit):
     def ask(self) -> str:
         return f"the owner of Volcano Job {self.job}"
 
-    @property
-    def message(self) -> str:
-        return f"suspend Volcano Job {self.job}, which has not started"
+    def message_in(self, namespace: str) -> str:
+        return f"suspend Volcano Job {relative_name(self.job, namespace)}, which has not started"
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         name = self._group(cluster).name

@@ -73,19 +73,19 @@ class LowerRequest(PodEdit):
 
     def describe(self, words: Wording) -> str:
         several = len(words.pod.spec.containers) + len(words.pod.spec.init_containers) > 1
-        place = "" if words.workload == "the pod" else f" in {words.workload}"
+        place = f" in {words.source}" if words.source else ""
         whose = f"container {self.container}{place}" if several else words.workload
         if self.corrects_unit:
             before, after = (
                 exact(self.resource, quantity) for quantity in (self.before, self.after)
             )
-            return f"Correct the {self.resource} request of {whose} from {before} to {after}."
+            return f"correct the {self.resource} request of {whose} from {before} to {after}"
         if self.replaces_default:
             most = words.amounts(self.resource, self.before, self.after)[1]
-            return f"Give {whose} a {self.resource} request of its own, of up to {most}."
+            return f"give {whose} a {self.resource} request of its own, of up to {most}"
         why = f"as {self.as_in}" if self.as_in else "if that is enough for it"
         before, after = words.amounts(self.resource, self.before, self.after)
-        return f"Lower the {self.resource} request of {whose} from {before} to {after}, {why}."
+        return f"lower the {self.resource} request of {whose} from {before} to {after}, {why}"
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         return pod.with_containers(self._lower_request)
@@ -190,8 +190,8 @@ class CapRequest(Edit):
     def describe(self, words: Wording) -> str:
         _, after = words.amounts(self.resource, self.before, self.after)
         return (
-            f"Cap the {self.resource} of container {self.container} at {after} with maxAllowed in "
-            "spec.resourcePolicy.containerPolicies, and delete the pod."
+            f"cap the {self.resource} of container {self.container} at {after} with maxAllowed in "
+            "spec.resourcePolicy.containerPolicies, and delete the pod"
         )
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
@@ -246,8 +246,8 @@ class LowerPodRequest(PodEdit):
     def describe(self, words: Wording) -> str:
         before, after = words.amounts(self.resource, self.before, self.after)
         return (
-            f"Lower the pod-level {self.resource} request of "
-            f"{words.workload} from {before} to {after}."
+            f"lower the pod-level {self.resource} request of "
+            f"{words.workload} from {before} to {after}"
         )
 
     def apply_to_pod(self, pod: Pod) -> Pod:

@@ -7,12 +7,13 @@ from kschedx.api.json_patch import apply_patch, json_patch
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import replace
-from kschedx.api.words import agree, as_sentence, format_count, join_names
+from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.strategy import StrategyChange
 from kschedx.api.workloads.workload import Rollable, Scalable, Workload
-from kschedx.cluster.names import workload_name
+from kschedx.cluster.names import relative_name, workload_name
 from kschedx.cluster.ownership import (
+    Owner,
     controllers,
     ordinal,
     pods_of,
@@ -24,7 +25,7 @@ from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.gates import GATES
 from kschedx.fixes.commands import join_commands, kubectl
-from kschedx.fixes.edits.edit import Cost, Edit, Step, W, Wording
+from kschedx.fixes.edits.edit import Cost, Edit, KeyedEdit, Step, W, Wording
 from kschedx.fixes.owners import deliverer, operator_of_pod
 
 
@@ -49,7 +50,7 @@ class SetStrategy(Edit):
         item = words.cluster.snapshot.get(workload_kind(self.kind), self.deployment)
         old = "the old pod" if item is not None and item.desired_pods == 1 else "old pods"
         numbers = f"maxSurge {self.max_surge}, maxUnavailable {self.max_unavailable}"
-        return f"Let the rollout stop {old} first ({numbers})."
+        return f"let the rollout stop {old} first ({numbers})"
 
     def apply_to_workload(self, workload: W) -> W:
         assert isinstance(workload, Rollable)
@@ -76,7 +77,7 @@ class ChangeStrategy(Edit):
         return f"{self.change.action} in {target.kind} {target.namespace}/{target.name}"
 
     def describe(self, words: Wording) -> str:
-        return as_sentence(self.change.action)
+        return self.change.action
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return (self.change.price,)
@@ -105,8 +106,8 @@ class SetPartition(Edit):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Update only one pod of {words.name(self.stateful_set)} "
-            f"first (partition {self.partition})."
+            f"update only one pod of {words.name(self.stateful_set)} "
+            f"first (partition {self.partition})"
         )
 
     def apply_to_workload(self, workload: W) -> W:
@@ -133,8 +134,8 @@ class LowerPartition(SetPartition):
 
     def describe(self, words: Wording) -> str:
         return (
-            f"Lower the partition of StatefulSet {words.name(self.stateful_set)} "
-            f"to {self.partition}."
+            f"lower the partition of StatefulSet {words.name(self.stateful_set)} "
+            f"to {self.partition}"
         )
 
 
@@ -167,7 +168,7 @@ class ScaleDown(Edit):
         )
 
     def describe(self, words: Wording) -> str:
-        return f"Scale {self.kind} {words.name(self.workload)} down to {self.replicas}."
+        return f"scale {self.kind} {words.name(self.workload)} down to {self.replicas}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         return (f"This deletes {format_count(len(self.pods), 'pod')}, so ask its owner first.",)
@@ -219,7 +220,7 @@ class HoldPods(Edit):
         return f"suspend {join_names(self.pods)} until the rollout is done{gate}"
 
     def describe(self, words: Wording) -> str:
-        return as_sentence(f"{join_names(self._actions(words))} until the rollout is done")
+        return f"{join_names(self._actions(words))} until the rollout is done"
 
     def _actions(self, words: Wording) -> list[str]:
         """Return what the user does to hold back the pods, once for each of their workloads."""
@@ -303,20 +304,20 @@ def _replicas(pod: Pod, cluster: ClusterView) -> Iterator[Pod]:
             yield each
 
 
-class HoldNewPods(Edit):
+class HoldNewPods(KeyedEdit):
     """An edit that stops other workloads from creating pods until the rollout is done."""
 
     code: ClassVar[str] = "hold-new-pods"
     cost: ClassVar[Cost] = Cost.REPAIRED
-    like: str
-    """The workload that must not create pods, such as "Deployment prod/web"."""
+    like: Owner
+    """The workload that must not create pods."""
 
-    @property
-    def message(self) -> str:
-        return f"create no new pods of {self.like} until the rollout is done"
+    def message_in(self, namespace: str) -> str:
+        name = relative_name(f"{self.like.namespace}/{self.like.name}", namespace)
+        return f"create no new pods of {self.like.kind} {name} until the rollout is done"
 
 
-class RaiseQuota(Edit):
+class RaiseQuota(KeyedEdit):
     """An edit that raises a ResourceQuota's limit for one resource."""
 
     code: ClassVar[str] = "raise-quota"
@@ -329,14 +330,14 @@ class RaiseQuota(Edit):
     """The resource's name in the quota, such as "count/replicasets.apps"."""
     hard: str
 
-    @property
-    def message(self) -> str:
-        return f"raise {self.resource} to {self.hard} in ResourceQuota {self.quota}"
+    def message_in(self, namespace: str) -> str:
+        quota = relative_name(self.quota, namespace)
+        return f"raise {self.resource} to {self.hard} in ResourceQuota {quota}"
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         limits = ", ".join(f"{edit.resource} to {edit.hard}" for edit in (self, *others))
         is_one = all(other.quota == self.quota for other in others)
-        return f"In ResourceQuota {words.name(self.quota)}, raise {limits}." if is_one else ""
+        return f"in ResourceQuota {words.name(self.quota)}, raise {limits}" if is_one else ""
 
     def _before_and_after(self, cluster: ClusterView) -> tuple[ResourceQuota, ResourceQuota]:
         quota = cluster.snapshot.all(ResourceQuota)[self.quota]
@@ -351,7 +352,7 @@ class RaiseQuota(Edit):
         return self.patch_step(ObjectIdentity.of(before), json_patch(before, after))
 
 
-class ReduceReplicas(Edit):
+class ReduceReplicas(KeyedEdit):
     """An edit that scales a workload down to its running pods, so that none is left waiting."""
 
     code: ClassVar[str] = "reduce-replicas"
@@ -395,14 +396,10 @@ class ReduceReplicas(Edit):
     def scales_to(self) -> int:
         return self.after
 
-    @property
-    def message(self) -> str:
+    def message_in(self, namespace: str) -> str:
+        name = relative_name(self.workload, namespace)
         replicas = format_count(self.after, "replica")
-        return f"scale {self.kind} {self.workload} from {self.before} to {replicas}"
-
-    def describe(self, words: Wording) -> str:
-        replicas = format_count(self.after, "replica")
-        return f"Scale {self.kind} {words.name(self.workload)} from {self.before} to {replicas}."
+        return f"scale {self.kind} {name} from {self.before} to {replicas}"
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
         price = agree(self.after, "no redundancy", "less capacity and redundancy than planned")

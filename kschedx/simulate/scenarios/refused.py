@@ -33,7 +33,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.resources import LowerRequest
 from kschedx.fixes.edits.workloads import RaiseQuota, SetStrategy
-from kschedx.fixes.fix import NEEDED_TOO, Fix, Fixes, steps
+from kschedx.fixes.fix import NEEDED_TOO, Effect, Fix, Fixes, steps
 from kschedx.fixes.harm import harm
 from kschedx.fixes.order import sort_key
 from kschedx.fixes.pods import Hints, fixes_for_pod
@@ -248,7 +248,7 @@ class RefusalProblem(FixProblem[_Trial]):
             if isinstance(fix, Fix):
                 is_new = self._has_own_answer and LowerRequest.code in fix.codes
                 rollout = "This starts a rollout, which" if is_new else "The rollout then"
-                then = f"{rollout} completes." if self._has_pods else self._fit
+                then = Effect(f"{rollout} completes") if self._has_pods else self._fit
                 return replace(fix, effects=fix.effects or (then,))
             if edits[0].changes_strategy:
                 return None
@@ -257,7 +257,7 @@ class RefusalProblem(FixProblem[_Trial]):
                 return self._outcome(fix.edits)
             is_open = run.outcome is RolloutOutcome.NOT_CHECKED
             verdict = "The rest is not checked" if is_open else "That is not enough"
-            then = f"{verdict}: {run.reason}."
+            then = Effect(f"{verdict}: {run.reason}")
             stuck = self.rollout.simulate(edits).worst
             if not is_open and (live := stuck.stuck_pod) is not None and not live.node:
                 then = self._stays_pending(edits, stuck.world, live)

@@ -31,7 +31,7 @@ from kschedx.fixes.edits.workloads import (
     ReduceReplicas,
     SetStrategy,
 )
-from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.fixes.fix import Effect, Fix, Fixes, steps
 from kschedx.fixes.order import ROLLBACK_PLACE
 from kschedx.fixes.prices import Dip
 from kschedx.simulate.control_plane import ControlPlane
@@ -275,7 +275,7 @@ def strategy_fix(pod: Pod, cluster: ClusterView, control_plane: ControlPlane) ->
     then = f"{run.updated} of {run.wanted} new pods get ready"
     result = f"fits {join_names(nodes, 'or')}, and {'the rollout completes' if complete else then}"
     instructions = steps((edit,), pod, cluster)
-    effect = "It then completes." if complete else f"The pod then fits, but only {then}."
+    effect = Effect("it then completes") if complete else f"The pod then fits, but only {then}."
     assumed = join_names(list(stuck.worst.controller.update_assumptions()))
     fix = Fix((edit,), result, nodes, complete=complete, steps=instructions, effects=(effect,))
     return replace(fix, prices=(f"This assumes that {assumed}.",)) if assumed else fix
@@ -291,7 +291,7 @@ def rollback_fix(
     edits: Edits = (undo, RecreatePods((pod.key,))) if is_left else (undo,)
     if not rolls_out(edits, pod, item, cluster, control_plane, completely=True):
         return None
-    effects = ("The rollback then completes.",)
+    effects = (Effect("the rollback then completes"),)
     return Fix(edits, "the rollback completes", steps=steps(edits, pod, cluster), effects=effects)
 
 
@@ -336,7 +336,7 @@ def replicas_fix(
             edits,
             "the rollout completes",
             steps=steps(edits, pod, cluster),
-            effects=("The rollout then removes what is old and completes.",),
+            effects=(Effect("the rollout then removes what is old and completes"),),
             dips=(Dip(item.name, ready, lowest, not lowest and item.desired_pods > ready),)
             if lowest < ready
             else (),

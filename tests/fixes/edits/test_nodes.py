@@ -87,6 +87,6 @@ def apart(when: str, term: object) -> dict[str, object]:
 def test_new_node_gets_a_zone_only_for_a_required_rule(spec: dict[str, object], place: str) -> None:
     view = cluster(node("a", labels={ZONE: "z1"}))
 
-    said = AddNode.of(view.nodes["a"]).describe(Wording(pod(spec=spec), view, "", "the pod"))
+    said = AddNode.of(view.nodes["a"]).describe(Wording(pod(spec=spec), view, ""))
 
-    assert said == f"Add a node like a (4 cpu, 8Gi){place}."
+    assert said == f"add a node like a (4 cpu, 8Gi){place}"

@@ -505,7 +505,8 @@ class NamedNodeMissing(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.left_over:
             action = "Delete the pod, unless its controller does so first."
-            yield ManualStep(action, command=delete_command([evidence.pod.key]))
+            keys = (evidence.pod.key,)
+            yield ManualStep(action, command=delete_command(keys), deleted_pods=keys)
             return
         removal = self._removal(evidence)
         yield from removal

@@ -23,9 +23,8 @@ from kschedx.explain.forecasts.outlook import NOTHING_HELPS
 from kschedx.explain.remark import Remark, ignored_fields_sentence, remark
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import Situation
-from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
-from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.fixes.edits.manual import ManualStep, reading_step, saving_step
 from kschedx.snapshot.kinds import ALL
 
 _READ_TOGETHER: Final = tuple(
@@ -100,9 +99,9 @@ class KindsNotRead(Diagnosis):
         if self.forbidden:
             yield reading_step(f"Ask for the right to list {few_names(self.kinds)} objects.")
         elif resources:
-            yield reading_step(
+            yield saving_step(
                 "Save the missing objects, and read them with another -f more.json.",
-                f"{kubectl('get', resources, '-o', 'json')} -A > more.json",
+                resources,
                 "If the cluster has none, add --complete.",
             )
 

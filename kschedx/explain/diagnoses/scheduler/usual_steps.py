@@ -12,7 +12,7 @@ from kschedx.ecosystem.scheduler_advice import NOT_MEANT, TOO_LARGE, TOO_LARGE_I
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.reported.recorded import RecordedMessage, recorded_message
 from kschedx.fixes.commands import kubectl
-from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.fixes.edits.manual import ManualStep, reading_step, saving_step
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.kinds import ALL, find_kind
 from kschedx.snapshot.snapshot import Snapshot
@@ -113,4 +113,4 @@ def save_step(snapshot: Snapshot, resources: str = "nodes,pods") -> ManualStep:
     names = ((*kind.short, kind.plural) for kind in ALL if kind.type in partial and not kind.custom)
     resources = ",".join((*listed, *(name[0] for name in names if set(name).isdisjoint(listed))))
     action = "For a tested answer, save these objects, and read them with another -f more.json."
-    return reading_step(action, f"{kubectl('get', resources, '-o', 'json')} -A > more.json")
+    return saving_step(action, resources)

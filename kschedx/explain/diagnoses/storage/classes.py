@@ -12,7 +12,7 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, few_names, join_names, noun_and_names
+from kschedx.api.words import agree, as_sentence, few_names, join_names, noun_and_names
 from kschedx.cluster.claims import class_of, volume_class
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
@@ -82,7 +82,7 @@ class ClassDiagnosis(ClaimDiagnosis):
         pod, cluster = evidence.pod, evidence.cluster
         is_stand_in = not (evidence.planned or pod.key in evidence.snapshot.all(Pod))
         for edit, *_ in self.edits(evidence) if is_stand_in else ():
-            action = edit.describe(Wording(pod, cluster, pod.namespace, "the pod"))
+            action = as_sentence(edit.describe(Wording(pod, cluster, pod.namespace)))
             yield ManualStep(action, (), edit.step(pod, cluster).command, approach=Approach.CORRECT)
 
     def tell_classes(self, snapshot: Snapshot) -> Iterator[str]:

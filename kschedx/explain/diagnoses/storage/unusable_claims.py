@@ -290,6 +290,7 @@ class ClaimTerminating(ClaimDiagnosis):
                 f"Delete the finished {pods}, so that the claim goes.{again}",
                 ("The new claim starts with an empty volume.",),
                 "" if self.data_lost else delete_command(self.users),
+                deleted_pods=self.users,
                 approach=approach,
             )
         elif self.users:

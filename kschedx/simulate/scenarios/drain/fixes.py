@@ -12,6 +12,7 @@ from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.drains import (
     AddDrainOptions,
+    SetOperatorField,
 )
 from kschedx.fixes.edits.edit import Edit, Step, Wording
 from kschedx.fixes.edits.moves import MovePod
@@ -272,12 +273,13 @@ class _DrainProblem(FixProblem[DrainTrial]):
         before, after = self.stuck.maintenance.options, trial.plan.options
         pod, cluster = self.stuck.blocked[0].pod.pod, self.stuck.world.initial.cluster
 
-        def harm_to(workloads: Iterable[WorkloadReadiness]) -> str:
+        def harm_to(workloads: Iterable[WorkloadReadiness], subject: str = "") -> str:
             return drain_harm(
                 self._without_edits.workloads,
                 workloads,
                 protected=self.protected,
                 adds_force=after.force and not before.force,
+                subject=subject,
             )
 
         # What any drain of these nodes does is the price of a missing option, and not its harm.
@@ -293,11 +295,13 @@ class _DrainProblem(FixProblem[DrainTrial]):
             live for key in keys & initial.budgets.pods.keys() for live in initial.covered_pods(key)
         )
         covered = self.protected | {str(initial.store.workload_of(live)) for live in pods}
-        words = Wording(pod, cluster, "", "")
+        words = Wording(pod, cluster, "")
         for edit in trial.edits:
             is_option = isinstance(edit, AddDrainOptions)
-            reason = harm_to(bare if is_option else (w for w in judged if w.workload in covered))
-            if reason and (warning := edit.warning(words, reason)):
+            hurt = bare if is_option else [w for w in judged if w.workload in covered]
+            reason = harm_to(hurt)
+            subject = edit.resource if isinstance(edit, SetOperatorField) else ""
+            if reason and (warning := edit.warning(words, harm_to(hurt, subject))):
                 return reason, warning
         return harm_to([*judged, *bare]) or harm(trial.edits, pod, cluster), ""
 

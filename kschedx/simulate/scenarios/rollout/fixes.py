@@ -37,7 +37,7 @@ from kschedx.fixes.edits.workloads import (
     SetPartition,
     SetStrategy,
 )
-from kschedx.fixes.fix import Fix, Fixes, for_manifests, steps
+from kschedx.fixes.fix import Effect, Fix, Fixes, for_manifests, steps
 from kschedx.fixes.harm import rollout_harm
 from kschedx.fixes.new_nodes import models, node_like
 from kschedx.fixes.prices import Dip
@@ -171,7 +171,8 @@ class RolloutFixProblem(FixProblem[Trial]):
         anyway = victims_of(stuck.worst.events)
         displaced = len(run.displaced) - len(stuck.run.displaced)
         of_pod = self._of_pod.get(edits)
-        harm = rollout_harm(
+        harm_in = partial(
+            rollout_harm,
             () if of_pod else edits,
             stuck.pod,
             stuck.cluster,
@@ -180,10 +181,11 @@ class RolloutFixProblem(FixProblem[Trial]):
             displaced=displaced,
             keeps_old_pods=stuck.item.needs_spare_capacity,
         )
-        if harm:
-            return Fix(edits, result, evicts=evicted, harm=harm)
+        judged = Fix(edits, result, evicts=evicted).with_harm(harm_in, stuck.pod.namespace)
+        if judged.harm:
+            return judged
         self.runs[edits] = run
-        effects = () if complete else (f"The rollout is then held: {run.reason}.",)
+        effects = () if complete else (Effect(f"the rollout is then held: {run.reason}"),)
         return Fix(
             edits,
             result,
@@ -276,7 +278,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         yield from self._stuck_pod_edits()
         yield from self._pod_edits(only_corrections=True)
         if self.stuck.new_pod is not None:
-            yield (HoldNewPods(self.stuck.new_pod.like),)
+            yield (HoldNewPods(self.stuck.new_pod.owner),)
         yield from ((edit,) for edit in leaner_strategies(self.stuck.item))
         yield from self._same_node_edits()
         yield from self._placement_edits()

@@ -120,7 +120,7 @@ def search_blocking_pod(
         runs += 1
         if not run.succeeds and run.world.settled and not run.world.not_checked:
             needs = format_requests(pod.requests)
-            new = NewPod(pod.key, str(workload), stopping, pod.priority, needs)
+            new = NewPod(pod.key, str(workload), stopping, pod.priority, needs, workload)
             result = ArrivalSearch(len(extra), runs, complete=False, bound=MAX_SIMULATED_CASES)
             return result, new, run
     result = ArrivalSearch(len(extra), runs, complete=complete, bound=MAX_SIMULATED_CASES)

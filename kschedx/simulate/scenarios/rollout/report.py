@@ -7,6 +7,7 @@ from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, field
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.cluster.clock import Seconds
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.simulate.controllers.facts import StrategyStep
@@ -262,6 +263,8 @@ class NewPod(Record):
     """The pod of the rollout that stops at the moment when the extra pod is created."""
     priority: int
     needs: str
+    owner: Hidden[Owner]
+    """The workload that `like` names."""
 
     def condition(self, namespace: str) -> str:
         """Return a clause such as "if Deployment web gets one more pod when db-0 stops".
