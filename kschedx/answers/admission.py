@@ -35,7 +35,9 @@ from kschedx.explain.kueue.owners import (
 from kschedx.explain.kueue.sentences import workloads_read
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.needs import Need, NeedKind
+from kschedx.fixes.edits.edit import Edit
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.placement import AddNodeSelector, DropNodeSelector
 from kschedx.fixes.fix import Fix
 from kschedx.reports.why import WhyReport
 from kschedx.snapshot.kinds import KUEUE
@@ -84,13 +86,7 @@ class Admissions:
         name, namespace = names[-1], names[0] if names[1:] else namespace
         kind = kind_meant(snapshot, target, namespace)
         if kind is not None and kind.type is KueueWorkload:
-            try:
-                found = find_named(snapshot, kind, name, namespace)
-            except KschedxError as error:
-                message, hint = (
-                    text.replace(kind.name, kind.kind) for text in (error.message, error.hint or "")
-                )
-                raise KschedxError(error.code, message, hint=hint) from None
+            found = find_named(snapshot, kind, name, namespace, noun=kind.kind)
             return [index.by_key[f"{found.namespace}/{name}"]]
         word = word.lower().partition(".")[0].removesuffix("s")
         of_kind = [o for o in index.by_owner if o.kind.lower().partition(".")[0] == word]
@@ -159,7 +155,7 @@ class Admissions:
         first = self._with_leads([(evidence, diagnosis), *alike], pod)
         owner = evidence.queued.owner
         if pod is not None or len(queued) > 1:
-            first = replace(first, subject=pod.key if pod else f"A pod of {owner}")
+            first = replace(first, subject=pod.key if pod else f"a pod of {owner}")
         if alike:
             more = agree(len(alike), "One more pod waits", f"{len(alike)} more pods wait")
             longer = first.diagnosis.with_sentences(
@@ -269,14 +265,14 @@ def _keeping_flavors(explanation: Explanation, evidence: AdmissionEvidence) -> E
     """Drop the fixes that change a part of the nodeSelector which Kueue has added."""
     if explanation.fixes is None:
         return explanation
-    keys = [key for flavor in evidence.flavors for key in flavor.spec.node_labels]
-    items = tuple(
-        fix
-        for fix in explanation.fixes.items
-        if not any(
-            "nodeSelector" in e.message and key in e.message for e in fix.edits for key in keys
-        )
-    )
+    keys = {key for flavor in evidence.flavors for key in flavor.spec.node_labels}
+
+    def changes_flavor(edit: Edit) -> bool:
+        if isinstance(edit, ManualStep):
+            return any(map(changes_flavor, edit.edits))
+        return isinstance(edit, AddNodeSelector | DropNodeSelector) and edit.key in keys
+
+    items = tuple(fix for fix in explanation.fixes.items if not any(map(changes_flavor, fix.edits)))
     return replace(explanation, fixes=replace(explanation.fixes, items=items))
 
 

@@ -12,7 +12,7 @@ from kschedx.answers.upgrade import describe_timing
 from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.record import Record, field, replace
-from kschedx.api.selectors import Selector
+from kschedx.api.selectors import EXISTS, Selector
 from kschedx.api.webhooks import ValidatingWebhookConfiguration
 from kschedx.api.words import OnProgress, after_outcome, format_count, join_names, no_progress
 from kschedx.cluster.clock import Timing, format_duration
@@ -166,7 +166,7 @@ def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:
     matching = (name for name, node in snapshot.all(Node).items() if selector.matches(node.labels))
     chosen = tuple(sorted(matching))
     pools = () if chosen else pools_of(ClusterView.of(snapshot)).items
-    for pool in (pool for pool in pools if f"{pool.name} exists" == str(selector)):
+    for pool in (pool for pool in pools if _is_only_word(selector, pool.name)):
         chosen = tuple(sorted(pool.nodes))
     if not chosen:
         raise KschedxError(
@@ -175,6 +175,12 @@ def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:
             hint="see kubectl get nodes --show-labels",
         )
     return chosen
+
+
+def _is_only_word(selector: Selector, word: str) -> bool:
+    """Return whether the user has given just this word, which asks that such a label exists."""
+    rules = [(rule.key, rule.operator) for rule in selector.requirements or ()]
+    return not selector.exact and rules == [(word, EXISTS)]
 
 
 def _describe_replacement(replacement: Replacement) -> str:

@@ -168,7 +168,7 @@ class PodFixSearch(Record, dict=True):
         if scale_up is None or scale_up.event is None:
             return
         if taint := scale_up.event.taint:
-            which = f"the {scale_up.groups}'s taint" if taint == "a taint" else taint
+            which = taint if scale_up.event.names_taint else f"the {scale_up.groups}'s taint"
             action = f"Add a toleration for {which}, if the pod may use such nodes."
             other = (
                 f"Otherwise remove the taint from the {scale_up.groups}, "

@@ -203,24 +203,28 @@ def find_of_kind(
     return workload
 
 
-def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None) -> Object:
-    """Find an object by kind and name. Raises KschedxError unless exactly one matches."""
+def find_named(
+    snapshot: Snapshot, kind: Kind, name: str, namespace: str | None, noun: str = ""
+) -> Object:
+    """Find an object by kind and name. Raises KschedxError unless exactly one matches.
+
+    `noun` is the word for the kind in the error, if that is not its full name.
+    """
+    noun = noun or kind.name
     items = list(snapshot.all(kind.type).values())
     namespace = namespace if kind.namespaced else None
     if matches := matches_by_name(snapshot, items, name, namespace):
-        return _only_match(matches, "ambiguous-workload", f"{kind.name}s")
+        return _only_match(matches, "ambiguous-workload", f"{noun}s")
     # Of several objects with one name, the one in the namespace that was asked for comes last.
     keys = {i.name: key_of(i) for i in sorted(items, key=lambda i: i.namespace == namespace)}
     similar = [keys[key] for key in closest_names(name, keys)]
     place = f"{namespace}/" if namespace is not None else ""
     if kind.name in snapshot.unread:
-        problem = (
-            f"{kind.name} {place}{name} is not known: the rights to list {kind.plural} are missing"
-        )
+        problem = f"{noun} {place}{name} is not known: the rights to list {kind.plural} are missing"
         raise KschedxError("no-such-workload", problem, hint="ask about one of its pods")
     if snapshot.only_namespace is not None and kind.namespaced and not place:
         place = f"{snapshot.only_namespace}/"
-    hint = did_you_mean(similar) or _contents_hint(snapshot, kind, len(items))
+    hint = did_you_mean(similar) or _contents_hint(snapshot, kind, noun, len(items))
     for other in (BY_TYPE[each] for each in WORKLOADS):  # such as OpenKruise's
         there = list(snapshot.all(other.type).values()) if other.kind == kind.kind else []
         if matches_by_name(snapshot, there, name, namespace):
@@ -230,7 +234,7 @@ def find_named(snapshot: Snapshot, kind: Kind, name: str, namespace: str | None)
         if waits and workload_name(pod, snapshot, pod.namespace) == f"{kind.name} {name}":
             hint = f"ask about its Pending pod {pod.key}; {hint}"
             break
-    raise KschedxError("no-such-workload", f"no {kind.name} {place}{name}", hint=hint)
+    raise KschedxError("no-such-workload", f"no {noun} {place}{name}", hint=hint)
 
 
 def matches_by_name(
@@ -263,10 +267,10 @@ def _suggestion(word: str, names: Collection[str], noun: str) -> str:
     return did_you_mean(similar) or f"{noun}: {join_names(list(names))}"
 
 
-def _contents_hint(snapshot: Snapshot, kind: Kind, count: int) -> str:
+def _contents_hint(snapshot: Snapshot, kind: Kind, noun: str, count: int) -> str:
     if count:
-        return f"the snapshot contains {format_count(count, kind.name)}"
-    none = f"the snapshot contains no {kind.name}s"
+        return f"the snapshot contains {format_count(count, noun)}"
+    none = f"the snapshot contains no {noun}s"
     if snapshot.read(kind.type):
         return none
     return (  # the resource is one of ours, so nothing needs quotes

@@ -55,7 +55,6 @@ from kschedx.snapshot.snapshot import Snapshot
 NO_NEW_PODS = "no other pods are created during the rollout"
 _LONG_GRACE_SECONDS: Final = 600
 """A longer grace period is a safety limit, such as RabbitMQ's 7 days, which pods rarely use up."""
-TOGETHER = "change at the same time, in this order"
 NEVER_READY = "pods of the new revision never become Ready"
 
 
@@ -164,10 +163,12 @@ def simulate_upgrade(
     is_new, autoscaled = Owner.of(old) not in stored, control_plane.autoscaling is not None
     node_start = format_duration(setup.autoscaler.node_start_seconds)
     wait = simulated.lasting_wait if outcome is RolloutOutcome.HELD else None
+    warnings = tuple(as_warnings(gaps, options, snapshot))
     report = RolloutReport(
         cause=told.cause,
         story=told.sentences,
-        warnings=(*told.warnings, *as_warnings(gaps, options, snapshot)),
+        warnings=(*told.warnings, *warnings),
+        order_warning=dict(zip(gaps, warnings, strict=False)).get(_order_of_changes(rollout), ""),
         action="Creating" if is_new else action_of(old, steps[-1]),
         under_way=is_under_way(old, snapshot) and differences(old, steps[-1]) in ((), (RESTARTED,)),
         needs_recovery=bool(simulated.doubted_pods),
@@ -289,13 +290,17 @@ def describe_timing(timing: Timing) -> str:
     )
 
 
-def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
-    rollout = simulated.rollout
+def _order_of_changes(rollout: Rollout) -> str:
+    """Return the assumption on workloads that change together; empty if only one changes."""
     changes = [f"{item.namespace}/{item.name}" for item in rollout.first_changes]
     if len(set(changes)) < len(changes):
         changes = [str(Owner.of(item)) for item in rollout.first_changes]
-    if len(changes) > 1:
-        yield f"{join_names(changes)} {TOGETHER}"
+    return f"{join_names(changes)} change at the same time, in this order" if changes[1:] else ""
+
+
+def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
+    rollout = simulated.rollout
+    yield from filter(None, [_order_of_changes(rollout)])
     stored = simulated.world.initial.store.workloads
     for item in rollout.first_changes:
         if waits_for_deletion(item, stored.get(Owner.of(item))):

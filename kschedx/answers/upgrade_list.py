@@ -9,7 +9,6 @@ from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import (
     NEVER_READY,
     NO_NEW_PODS,
-    TOGETHER,
     UpgradeOptions,
     as_warnings,
     describe_timing,
@@ -211,7 +210,9 @@ def simulate_together(
         rollouts=tuple(sorted(rollouts, key=lambda each: list(RolloutOutcome).index(each.outcome))),
         together=True,
         warnings=tuple(
-            dict.fromkeys(w for report in reports for w in report.warnings if TOGETHER not in w)
+            dict.fromkeys(
+                w for report in reports for w in report.warnings if w != report.order_warning
+            )
         ),
         assumptions=tuple(text for text in reports[0].assumptions if text in shared),
     )

@@ -175,7 +175,7 @@ def _with_surroundings(
     is_solved = any(fix.replayed and fix.complete for fix in (fixes.items[:1] if fixes else ()))
     nodes = {pod.spec.node_name for pod in first} - {""} or {*(featured.usable if featured else ())}
     leads = (link for each in told for lead in each.leads if lead.sentences for link in lead.chain)
-    named = {lead.subject.partition(" ")[2] for lead in leads}
+    named = {lead.key for lead in leads}
     codes = {each.code for each in told}
     pods = [snapshot.all(Pod)[pod.key] for each in report.explanations for pod in each.pods]
     near = Surroundings(replays.any_cluster, items, nodes, quoted, codes, named, pods)

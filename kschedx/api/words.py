@@ -158,6 +158,11 @@ def begin_sentence(clause: str) -> str:
     return as_sentence(clause) if is_prose else f"{clause}."
 
 
+def end_sentence(text: str) -> str:
+    """Like `begin_sentence`, for a text that may have its end already, as a quoted message has."""
+    return text if not text or text.endswith((".", "?", '."')) else begin_sentence(text)
+
+
 def after_outcome(cause: str) -> str:
     """Prefix a cause with ": ", so that it can be appended to an outcome.
 

@@ -109,11 +109,13 @@ class NodeGroup(Record):
     @property
     def obstacle(self) -> Obstacle | None:
         """The limit or failure for which the autoscaler skips the group; None if there is none."""
-        if self.unmanaged or not self.skip_reason:
+        if self.status is None or self.unmanaged or not self.skip_reason:
             return None
-        return (
-            Obstacle.LIMIT if self.full and not self.in_backoff else obstacle_in(self.skip_reason)
-        )
+        if self.full and not self.in_backoff:
+            return Obstacle.LIMIT
+        if self.status.health.status == "Unhealthy":
+            return Obstacle.FAULT
+        return obstacle_in(self.status.scale_up.backoff_info.error_code)
 
     def templates(self) -> dict[str, list[NodeView]]:
         """Return example nodes that show what the group's next node may look like, keyed by zone.

@@ -78,6 +78,12 @@ _CHECKS: Final = (
 The later the check that fails, the closer the pod is to getting a node.
 """
 _NO_TYPES: Final = (candidates.NO_INSTANCE_TYPES, candidates.ALL_TYPES_FILTERED_OUT)
+_SKIPPED: Final = {
+    candidates.ALL_TYPES_FILTERED_OUT: "its requirements leave no instance type for sale",
+    candidates.NO_INSTANCE_TYPES: "no instance type is known for it",
+    candidates.STATIC: "it keeps a fixed number of nodes",
+    candidates.BEING_DELETED: "it is being deleted",
+}
 _MAX_PLANNED_PODS: Final = 2000
 """The budget of the search for a change of one NodePool: the pending pods of all its passes."""
 
@@ -131,7 +137,7 @@ class KarpenterAnswers:
             why = f"the snapshot contains no {unread} objects"
             unknown = (GroupAnswer(name, why, decided=False) for name in snapshot.all(NodePool))
             return replace(base, answers=tuple(unknown))
-        reason = _why_ignored(planned, pod)
+        reason = _why_ignored(planned, pod, snapshot)
         if reason:
             return replace(base, reason=reason)
         waiting = len(planned.refused) + sum(len(node.pods) for node in planned.new)
@@ -243,14 +249,14 @@ class KarpenterAnswers:
                 found.limit_hit,
             )
         for name, why in planned.skipped.items():
-            reason_ = _why_skipped(name, why, snapshot)
+            skipped = _why_skipped(name, planned, snapshot)
             would = why == candidates.NOT_READY and self._adds_node_if_free(name, pod, snapshot)
             also = ", and would take the pod once it is ready" if would else ""
             decided = why != candidates.OTHER_PROVIDER and not (
-                name in self._catalogue.partial and why.startswith(_NO_TYPES)
+                name in self._catalogue.partial and why in _NO_TYPES
             )
             yield GroupAnswer(
-                name, f"{reason_}{also}", decided, obstacle=Obstacle.FAULT if would else None
+                name, f"{skipped}{also}", decided, obstacle=Obstacle.FAULT if would else None
             )
 
     def _zones_unread(self, reason: NodePoolRefusal, template: Template) -> str:
@@ -379,13 +385,13 @@ def _new_node(node: PlannedNode, pod: Pod) -> NewNode:
     )
 
 
-def _why_ignored(planned: Plan, pod: Pod) -> str:
+def _why_ignored(planned: Plan, pod: Pod, snapshot: Snapshot) -> str:
     """Return why Karpenter tries no NodePool for the pod; empty if it tries them."""
     why = planned.rejected.get(pod.key, "")
     if why == candidates.AVOIDS_KARPENTER:
         return f"it ignores pods that require or prefer nodes without {NODE_POOL}"
     if why:
-        return f"it ignores the pod: {why.replace(candidates.LABEL_HELP, '')}"
+        return f"it ignores the pod: {candidates.rejection(pod, snapshot, label_help='')}"
     if pod.key in planned.not_considered:
         if pod.status.nominated_node_name:
             return "the pod waits for a preemption"
@@ -424,23 +430,16 @@ def launch_failure(node_pool: NodePool) -> str:
     return f"the last launches of NodePool {node_pool.name} failed{f': {why}' if why else ''}"
 
 
-def _why_skipped(name: str, why: str, snapshot: Snapshot) -> str:
-    """Explain in plain words why Karpenter does not use the NodePool `name` for any pod.
-
-    `why` is the short reason that the provisioning pass has recorded.
-    """
-    if why.startswith(f"{candidates.ALL_TYPES_FILTERED_OUT}: "):
+def _why_skipped(name: str, planned: Plan, snapshot: Snapshot) -> str:
+    """Explain in plain words why Karpenter does not use the NodePool `name` for any pod."""
+    why = planned.skipped[name]
+    if name in planned.too_few_values:
         return "its instance types offer too little choice for minValues"
     if why == candidates.OTHER_PROVIDER:
         provider = snapshot.all(NodePool)[name].provider
         return f"kschedx does not know its provider{provider and f', {provider}'}"
     if why != candidates.NOT_READY:
-        return {
-            candidates.ALL_TYPES_FILTERED_OUT: "its requirements leave no instance type for sale",
-            candidates.NO_INSTANCE_TYPES: "no instance type is known for it",
-            "static nodepool": "it keeps a fixed number of nodes",
-            "nodepool is being deleted": "it is being deleted",
-        }.get(why, why.removeprefix("skipping, "))
+        return _SKIPPED[why]
     node_pool = snapshot.all(NodePool)[name]
     owner = node_class_of(node_pool, snapshot)
     conditions = (*(owner.status.conditions if owner else ()), *node_pool.status.conditions)

@@ -93,8 +93,14 @@ def top_workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:
 
 def object_name(item: Object, namespace: str = "") -> str:
     """Return the kind and name of an object, such as "Ledger shop/books", without `namespace`."""
-    kind, name = item.identity[1:] if isinstance(item, OtherObject) else (item.kind_name, item.name)
+    kind = item.identity[1] if isinstance(item, OtherObject) else item.kind_name
     if isinstance(item, Pod | Node):
         kind = kind.lower()
+    return f"{kind} {object_key(item, namespace)}"
+
+
+def object_key(item: Object, namespace: str = "") -> str:
+    """Return the name of an object as people know it, such as "shop/books", without `namespace`."""
+    name = item.identity[2] if isinstance(item, OtherObject) else item.name
     hidden = (namespace, "", "default" if isinstance(item, OtherObject) else "")
-    return f"{kind} {name if item.namespace in hidden else f'{item.namespace}/{name}'}"
+    return name if item.namespace in hidden else f"{item.namespace}/{name}"

@@ -65,6 +65,8 @@ class Preemption(Record):
     eligible: bool
     ineligible_reason: str = ""
     """The scheduler's message on why the pod may not preempt; empty if it may."""
+    ineligible_cause: str = ""
+    """What that message blames, such as "preemptionPolicy=Never"."""
     tried_nodes: tuple[str, ...] = ()
     candidates: Mapping[str, Candidate] = field(default_factory=dict)
     still_rejected: Mapping[str, NodeTrace] = field(default_factory=dict)

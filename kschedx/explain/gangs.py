@@ -56,6 +56,12 @@ class Wording(Record):
     story: tuple[str, ...]
     waiting: str = ""
     """A sentence on what the gang waits for; empty if waiting does not help."""
+    reason_in_queue: str = ""
+    """`reason` for a sentence that has named the queue already; empty if it is the same."""
+
+    @classmethod
+    def of_queue(cls, queue: str, state: str, story: tuple[str, ...], waiting: str) -> Wording:
+        return cls(f"queue {queue} {state}", story, waiting, f"the queue {state}")
 
 
 def wording_of(cause: Cause, pod: str = "the pod") -> Wording:
@@ -98,9 +104,10 @@ def _of_shortage(cause: Cause, pod: str) -> Wording | None:
     match cause:
         case queues.QueueFull(queue=queue, shortages=shortages):
             text = "The queue may use {limit}, with {taken} taken, and the gang needs {asked}."
-            reason = f"queue {queue} has {_too_little(shortages)} left to admit it"
+            state = f"has {_too_little(shortages)} left to admit it"
             hopeless = any(each.asked > each.limit for each in shortages)
-            return Wording(reason, _amounts(text, shortages), "" if hopeless else _QUEUE_HAS_ROOM)
+            waiting = "" if hopeless else _QUEUE_HAS_ROOM
+            return Wording.of_queue(queue, state, _amounts(text, shortages), waiting)
         case queues.ClusterOvercommitted(shortages=shortages):
             text = (
                 "Volcano can promise {limit} more, admitted gangs that still wait ask for "
@@ -111,8 +118,8 @@ def _of_shortage(cause: Cause, pod: str) -> Wording | None:
         case queues.BeyondDeserved(queue=queue, shortages=shortages):
             limit = f"{'limit' if cause.at_most else 'fair share'} of {_limit(shortages[0])}"
             text = "The queue would already have {used}, and {pod} requests {asked} more."
-            reason = f"queue {queue} would exceed its {limit}"
-            return Wording(reason, _amounts(text, shortages, pod), _QUEUE_HAS_ROOM)
+            state = f"would exceed its {limit}"
+            return Wording.of_queue(queue, state, _amounts(text, shortages, pod), _QUEUE_HAS_ROOM)
         case queues.ClusterFull(shortages=shortages):
             text = "Of the cluster's {limit}, {taken} would be taken, and {pod} requests {asked}."
             reason = f"the cluster has {_too_little(shortages, 'free ')}"
@@ -131,8 +138,9 @@ def _of_queue(cause: Cause) -> Wording | None:
             waiting = "It waits until someone opens the queue."
             return Wording(f"its queue {queue} is {state or 'not open'}", (story,), waiting)
         case queues.QueueOverused(queue=queue):
-            reason = f"queue {queue} already has its share of every resource"
-            return Wording(reason, ("Volcano skips the gangs of such a queue.",), _QUEUE_HAS_ROOM)
+            story = "Volcano skips the gangs of such a queue."
+            state = "already has its share of every resource"
+            return Wording.of_queue(queue, state, (story,), _QUEUE_HAS_ROOM)
         case queues.GroupMissing(group=""):
             story = "Volcano ignores the pod until its controller has created one."
             waiting = "That takes seconds if Volcano's controller runs."
@@ -350,6 +358,13 @@ class GroupExplanation(Record):
         if self.obstacle is not None:
             return self.obstacle.reason
         return f"only {self.placed_count} of the {self.min_member} pods that it needs would start"
+
+    @property
+    def reason_in_queue(self) -> str:
+        """`reason` for a sentence that has named the group's queue already."""
+        if self.obstacle is None or self.obstacle.reason != self.reason:
+            return self.reason
+        return self.obstacle.reason_in_queue or self.reason
 
     @property
     def _is_behind(self) -> bool:

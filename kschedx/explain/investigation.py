@@ -14,7 +14,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import begin_sentence
 from kschedx.api.workloads.workload import Scalable, Workload
-from kschedx.cluster.names import object_name
+from kschedx.cluster.names import object_key, object_name
 from kschedx.cluster.statements import Sentence, Statement, as_statement
 from kschedx.cluster.surroundings import own_objects
 from kschedx.explain.diagnoses.common_steps import wait_step
@@ -281,6 +281,7 @@ def _follow(
         diagnosis.code, object_name(item), diagnosis.reason(inner), Certainty.SEEN, found.leads
     )
     lead = replace(lead, source=diagnosis.origin(inner), in_headline=True, steps=found.manual_steps)
+    lead = replace(lead, key=object_key(item))
     is_off = isinstance(item, Scalable) and not item.replicas
     is_stuck = isinstance(item, Pod) and (diagnosis.code != "fits-now" or item.spec.node_name)
     is_sure = diagnosis.is_fault or found.decisive or is_off or is_stuck

@@ -14,7 +14,7 @@ import msgspec
 from kschedx.api.errors import KschedxError
 from kschedx.api.record import Record, replace
 from kschedx.api.words import (
-    begin_sentence,
+    end_sentence,
     few_names,
     format_count,
     join_names,
@@ -153,8 +153,7 @@ def _cut(text: str) -> str:
 
 def _sentences(statement: BriefStatement) -> str:
     """Return the statement's text as sentences. Most texts of --details are clauses."""
-    text = _FRAMES.get(statement.code, "{}").format(statement.text)
-    return text if not text or text.endswith((".", "?", '."')) else begin_sentence(text)
+    return end_sentence(_FRAMES.get(statement.code, "{}").format(statement.text))
 
 
 def _plain(statement: BriefStatement) -> dict[str, Any]:
@@ -494,8 +493,8 @@ def _of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
 @_statements.register(RolloutReport)
 def _of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
     yield BriefStatement(report.outcome, " ".join(report.story), "/worst/timeline")
-    for text in (*report.caveats, report.title):
-        yield BriefStatement("note", text, "/change" if text == report.title else "/warnings")
+    yield from _each("note", report.caveats, "/warnings")
+    yield BriefStatement("note", report.title, "/change")
     yield from _each("at-the-end", report.ending, "/worst")
     yield from _of_fixes(report.fixes, report.avoid, "", "fixes")
     for index, failed in enumerate(report.failed_edits):

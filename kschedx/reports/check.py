@@ -6,7 +6,7 @@ from typing import Self
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
-from kschedx.api.words import format_count
+from kschedx.api.words import format_count, join_all
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix
 from kschedx.gate.findings import (
@@ -201,7 +201,7 @@ class CheckReport(Report, kw_only=True):
             if finding.rule != NotChecked.code or finding.severity is not Severity.NOTE
         )
         problems = [format_count(counts[each], f"{new}{each}") for each in Severity if counts[each]]
-        found = " and ".join(", ".join(problems).rsplit(", ", 1))
+        found = join_all(problems)
         noun = "assumed node" if self.cluster_assumed else "node"
         against = f"checked against {format_count(self.node_count, noun)}"
         unchecked = f"{format_count(len(self.not_checked), 'object')} not checked."

@@ -73,13 +73,13 @@ class QueueReport(BatchReport, kw_only=True):
         count = len(self.groups)
         waits = f"{format_count(count, 'PodGroup')} {agree(count, 'waits', 'wait')}"
         waits = waits if count else "no PodGroup waits"
-        reasons = list(dict.fromkeys(group.reason for group in self.groups))
+        reasons = {group.reason for group in self.groups}
         name = self.queue.name
         if self.queue.state != "Open":
             return f"Queue {name} is {self.queue.state or 'not open'}, and {waits} in it."
         if len(reasons) == 1:
             waits = agree(count, f"PodGroup {self.groups[0].name} waits", waits)
-            return f"In queue {name}, {waits}: {reasons[0].replace(f'queue {name}', 'the queue')}."
+            return f"In queue {name}, {waits}: {self.groups[0].reason_in_queue}."
         return f"In queue {name}, {waits}{f', for {len(reasons)} reasons' if reasons else ''}."
 
     @published

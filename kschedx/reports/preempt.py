@@ -135,6 +135,7 @@ class PreemptReport(PodReport, kw_only=True):
     """Whether the pod is allowed to preempt other pods."""
     ineligible_reason: str = ""
     """The scheduler's reason why the pod may not preempt other pods."""
+    ineligible_cause: Hidden[str] = ""
     tried: NodeNames = ()
     """Nodes on which evictions were tried."""
     not_helpful: tuple[RejectedNodes, ...] = ()
@@ -226,41 +227,47 @@ class PreemptReport(PodReport, kw_only=True):
     @published
     def message(self) -> str:
         """The headline of the answer, in one sentence."""
+        if self.admission is not None:
+            return self._about_kueue(self.admission)
+        verdict, cause = self._headline()
+        return f"{verdict}: {cause}." if cause else f"{verdict}."
+
+    def _headline(self) -> tuple[str, str]:
+        """Return the scheduler's verdict, and the cause that follows it, which may be empty."""
         key = self.pod.key
-        if (queued := self.admission) is not None:
-            return self._about_kueue(queued)
+        cannot_help = f"Preemption cannot help {key}"
+        undecided = f"Preemption for {key} is undecided"
         if self.held:
-            return f"Preemption cannot help {key}: {self.diagnosis}."
+            return cannot_help, self.diagnosis
         if self.not_checked:
-            return f"Preemption for {key} is undecided: some rules could not be checked."
+            return undecided, "some rules could not be checked"
         if (waits := self.under_way) is not None:
             names = [self._name(victim.pod.key) for victim in waits.victims]
             pods, them = noun_and_names("pod", names), agree(len(names), "it", "them")
-            return f"{key} has preempted {pods} on {waits.node}, and waits for {them} to stop."
+            return f"{key} has preempted {pods} on {waits.node}, and waits for {them} to stop", ""
         if (higher := self.higher_priority) is not None and self.eligible:
-            return self._about_higher(higher)
+            return self._about_higher(higher), ""
         if not self.eligible:
-            why = self.ineligible_reason.removesuffix(".").removeprefix("not eligible due to ")
-            return f"{key} may not preempt other pods, because of {why}."
+            return f"{key} may not preempt other pods, because of {self.ineligible_cause}", ""
         if not self.node_count:
-            return f"Preemption cannot help {key}: the cluster has no nodes."
+            return cannot_help, "the cluster has no nodes"
         if self.undecided_by:
-            return f"Preemption for {key} is undecided: {not_replayed(self.undecided_by)}."
+            return undecided, not_replayed(self.undecided_by)
         if not self.winners and not self.nominated:
             scope = ", nor would a higher priority" if self.no_priority_helps else ""
-            return f"Preemption cannot help {key}{scope}: {self._obstacle()}."
+            return f"{cannot_help}{scope}", self._obstacle()
         assumed = f"With PriorityClass {self._priority}, " if self.is_class_assumed else ""
-        return f"{assumed}{key} {self._result()}."
+        return f"{assumed}{key} {self._result()}", ""
 
     def _about_higher(self, higher: HigherPriority) -> str:
         now = self._priority if self.is_class_assumed else f"its priority, {self._priority}"
         cannot = f"Preemption cannot help {self.pod.key} at {now}"
         if not higher.priority_class:
-            return f"{cannot}, or with any existing PriorityClass."
-        return f"{cannot}. With {higher.words} it would."
+            return f"{cannot}, or with any existing PriorityClass"
+        return f"{cannot}. With {higher.words} it would"
 
     def _about_kueue(self, queued: AdmissionExplanation) -> str:
-        name = queued.subject.replace("A pod", "a pod") or queued.workloads[0]
+        name = queued.subject or queued.workloads[0]
         if queued.evicts:
             victims = few_names([self._holder(each) for each in queued.evicts])
             has_evicted = queued.diagnosis.code == "victims-not-leaving"
@@ -275,7 +282,8 @@ class PreemptReport(PodReport, kw_only=True):
         return f"{self.priority_class} ({value})" if self.priority_class else str(value)
 
     def _holder(self, holder: QuotaHolder) -> str:
-        return holder.name.replace(f" {self.pod.namespace}/", " ")
+        owner = holder.owner
+        return f"{owner.kind} {self._name(f'{owner.namespace}/{owner.name}')}"
 
     @property
     def evicted_workloads(self) -> tuple[tuple[str, str, str], ...]:
@@ -333,7 +341,7 @@ class PreemptReport(PodReport, kw_only=True):
             sentences.append(f"Otherwise it {self._result()}.")
         if self.not_checked:
             sentences += [as_sentence(cause.message) for cause in self.unchecked[:1]]
-        elif self.diagnosis and self.diagnosis not in self.message:
+        elif self.diagnosis and self.diagnosis != self._headline()[1]:
             sentences.append(f"It has no node because {self.diagnosis}.")
         if self.error:
             sentences.append(f"The error is {quoted_error(self.error)}.")
@@ -543,6 +551,7 @@ def preempt_report(
         enabled=dry_run.enabled,
         eligible=dry_run.eligible,
         ineligible_reason=dry_run.ineligible_reason,
+        ineligible_cause=dry_run.ineligible_cause,
         tried=dry_run.tried_nodes,
         not_helpful=_group_by_causes(
             attempt.traces[name] for name in dry_run.not_helpful if name in attempt.traces

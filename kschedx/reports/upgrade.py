@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, field
-from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.api.words import agree, few_names, format_count, join_all, join_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix, fix_by_number
@@ -43,6 +43,8 @@ class RolloutReport(SimulationReport, kw_only=True):
     """Descriptions of the changes to the workload."""
     action: Hidden[str] = ""
     """The verb that begins the headline, such as "Restarting"; empty if nothing changes."""
+    order_warning: Hidden[str] = ""
+    """The one of `warnings` that gives the order of the workloads that change together."""
     key_events: Hidden[tuple[KeyEvent, ...]] = ()
     """The last few events before the rollout gets stuck."""
     already_pending: Hidden[str] = ""
@@ -306,7 +308,7 @@ class RolloutList(Report, kw_only=True):
             counts[RolloutOutcome.NOT_CHECKED] += len(self.not_checked)
             total, parts = sum(counts.values()), _counted(counts)
         if len(parts) > 1:
-            return f"Of {total} rollouts, {', '.join(parts[:-1])} and {parts[-1]}."
+            return f"Of {total} rollouts, {join_all(parts)}."
         which = {1: "The only rollout", 2: "Both rollouts"}.get(total, f"All {total} rollouts")
         return f"{which} {agree(total, *_VERDICTS[self.outcome])}."
 

@@ -14,7 +14,7 @@ from kschedx.api.karpenter import InstanceType
 from kschedx.api.pod import Pod
 from kschedx.autoscalers.karpenter.machines import UNPRICED, parse_instance_type, sort_by_price
 from kschedx.autoscalers.karpenter.planned import PlannedNode
-from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings, plan
+from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings, Plan, plan
 from kschedx.autoscalers.karpenter.refusals import NodePoolRefusals, NoInstanceType, PassedChecks
 from kschedx.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
@@ -62,11 +62,19 @@ def replay_line(line: bytes) -> dict[str, Any]:
         "id": case.id,
         "notSynced": found.waits_for_launch or None,
         "nodePools": list(found.node_pools),
-        "skippedNodePools": found.skipped,
+        "skippedNodePools": {name: _why_skipped(name, found) for name in found.skipped},
         "rejected": found.rejected,
         "notConsidered": list(found.not_considered),
         "outcomes": [outcome],
     }
+
+
+def _why_skipped(name: str, found: Plan) -> str:
+    if name not in found.too_few_values:
+        return found.skipped[name]
+    labels = " ".join(found.too_few_values[name])
+    unmet = f"minValues requirement is not met for label(s) (label(s)=[{labels}])"
+    return f"{found.skipped[name]}: {unmet}"
 
 
 def _shares_relaxation(node: PlannedNode, planned: Sequence[PlannedNode]) -> bool:

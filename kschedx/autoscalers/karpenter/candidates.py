@@ -40,6 +40,8 @@ _DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
 AVOIDS_KARPENTER: Final = (
     f"configured to not run on a Karpenter provisioned node (requirement={NODE_POOL} DoesNotExist)"
 )
+STATIC: Final = "static nodepool"
+BEING_DELETED: Final = "nodepool is being deleted"
 OTHER_PROVIDER: Final = "nodepool of another provider"
 NOT_READY: Final = "ignoring nodepool, not ready"
 ALL_TYPES_FILTERED_OUT: Final = "skipping, nodepool requirements filtered out all instance types"
@@ -49,16 +51,16 @@ NO_INSTANCE_TYPES: Final = "skipping, no resolved instance types found"
 def skip_reason(node_pool: NodePool) -> str:
     """Return why a NodePool cannot create nodes for pending pods; empty if it can."""
     if node_pool.spec.replicas is not None:
-        return "static nodepool"
+        return STATIC
     if node_pool.metadata.deletion_timestamp is not None:
-        return "nodepool is being deleted"
+        return BEING_DELETED
     if node_pool.provider not in PROVIDERS:
         return OTHER_PROVIDER
     states = {condition.type: condition.status for condition in node_pool.status.conditions}
     return "" if all(states.get(type_) == "True" for type_ in READY_CONDITIONS) else NOT_READY
 
 
-LABEL_HELP: Final = (
+_LABEL_HELP: Final = (
     " as it might interfere with the internal provisioning logic; specify a well known label: "
     f"[{' '.join(sorted(well_known(AWS)))}], "
     f"or a custom label that does not use a restricted domain: [{' '.join(RESTRICTED_DOMAINS)}]"
@@ -121,30 +123,30 @@ def _owned_by(pod: Pod, *kinds: str) -> bool:
     )
 
 
-def rejection(pod: Pod, snapshot: Snapshot) -> str:
+def rejection(pod: Pod, snapshot: Snapshot, label_help: str = _LABEL_HELP) -> str:
     """Return Karpenter's reason for ignoring a pending pod; empty if it considers the pod."""
     reasons = []
     pool_requirement = of_pod(pod, preferences=True).get(NODE_POOL)
     if pool_requirement is not None and pool_requirement.operator == DOES_NOT_EXIST:
         reasons.append(AVOIDS_KARPENTER)
     for key, value in pod.spec.node_selector.items():
-        reasons += _validation_errors(NodeSelectorRequirement(key, IN, (value,)))
+        reasons += _validation_errors(NodeSelectorRequirement(key, IN, (value,)), label_help)
     affinity = pod.spec.node_affinity
     if affinity is not None and affinity.required is not None:
         for term in affinity.required.node_selector_terms:
             if term.match_fields:
                 reasons.append("node selector term with matchFields is not supported")
             for requirement in term.match_expressions:
-                reasons += _validation_errors(requirement)
+                reasons += _validation_errors(requirement, label_help)
     reasons.append(claim_error(pod, snapshot))
     return "; ".join(filter(None, reasons))
 
 
-def _validation_errors(requirement: NodeSelectorRequirement) -> Iterator[str]:
+def _validation_errors(requirement: NodeSelectorRequirement, label_help: str) -> Iterator[str]:
     key = ALIASES.get(requirement.key, requirement.key)
     values, operator = requirement.values, requirement.operator
     if restricted(key):
-        yield f"using label {key} is not allowed{LABEL_HELP}"
+        yield f"using label {key} is not allowed{label_help}"
     if key == CAPACITY_TYPE and operator == IN and not set(values) & set(CAPACITY_TYPES):
         known = " ".join(f"{capacity_type}:{{}}" for capacity_type in sorted(CAPACITY_TYPES))
         shown = " ".join(values)

@@ -95,6 +95,8 @@ class Plan(Record):
     refused: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
     templates: Mapping[str, Template] = field(default_factory=dict)
     """The usable NodePools with the instance types that they allow, by name."""
+    too_few_values: Mapping[str, Sequence[str]] = field(default_factory=dict)
+    """The labels whose minValues is not met, for each NodePool that is skipped for that."""
 
     def new_node_for(self, pod: Pod) -> PlannedNode | None:
         return next((node for node in self.new if any(p.key == pod.key for p in node.pods)), None)
@@ -157,6 +159,7 @@ def plan(
         unplanned,
         node_pools=tuple(template.name for template in run.templates),
         skipped=skipped | run.skipped,
+        too_few_values=run.too_few_values,
         existing={node.name: tuple(node.pods) for node in run.existing if node.pods},
         new=tuple(run.planned),
         refused=refused,
@@ -181,6 +184,7 @@ class _Pass:
     ) -> None:
         snapshot, node_pools = start.snapshot, start.node_pools
         self.skipped: dict[str, str] = {}
+        self.too_few_values: dict[str, Sequence[str]] = {}
         self.planned: list[PlannedNode] = []
         self._snapshot = snapshot
         self._settings = settings
@@ -272,11 +276,9 @@ class _Pass:
             frozenset(machines), requirements, everything, relax_min_values=relax_min_values
         )
         if isinstance(able, NodePoolRefusal):
-            why = candidates.ALL_TYPES_FILTERED_OUT
+            self.skipped[node_pool.name] = candidates.ALL_TYPES_FILTERED_OUT
             if able.too_few_values:
-                labels = " ".join(able.too_few_values)
-                why += f": minValues requirement is not met for label(s) (label(s)=[{labels}])"
-            self.skipped[node_pool.name] = why
+                self.too_few_values[node_pool.name] = able.too_few_values
             return None
         in_order = tuple(instance_type for instance_type in machines if instance_type in able[0])
         daemons = self._daemon_pods.groups(node_pool, requirements, in_order)

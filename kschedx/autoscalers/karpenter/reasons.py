@@ -8,7 +8,7 @@ from collections.abc import Collection, Iterable
 from typing import Final
 
 from kschedx.api.quantity import milli
-from kschedx.api.selectors import NodeSelectorRequirement, show_requirement
+from kschedx.api.selectors import EXISTS, NodeSelectorRequirement, show_requirement
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import are_compatible, clash
@@ -156,7 +156,8 @@ def _format_requirement(requirement: KarpenterRequirement) -> str:
     """Format a requirement for users, such as "kubernetes.io/arch in (arm64)"."""
     values = tuple(sorted(requirement.values))
     if requirement.at_least is not None or requirement.at_most is not None:
-        return str(requirement).replace(" Exists", "")
+        is_only_bound = requirement.operator == EXISTS
+        return f"{requirement.key}{requirement.operands()}" if is_only_bound else str(requirement)
     return show_requirement(NodeSelectorRequirement(requirement.key, requirement.operator, values))
 
 

@@ -108,7 +108,11 @@ class KarpenterRequirement(Record):
 
     def condition(self) -> str:
         """Format the operator, values and bounds as Karpenter's messages do."""
-        text = self.operator
+        return f"{self.operator}{self.operands()}"
+
+    def operands(self) -> str:
+        """Format the values and bounds, each after a space."""
+        text = ""
         if self.values:
             text += f" [{self.values_text(' ')}]"
         if self.at_least is not None:

@@ -60,6 +60,8 @@ class ScaleUpEvent(Record):
     """The pod's requirements that no node group meets, such as "volume and node selector"."""
     taint: Hidden[str] = ""
     """Words such as "the taint gpu=true" or "a taint", if taints are the only reason to decline."""
+    names_taint: Hidden[bool] = False
+    """Whether the event says which taint that is."""
     is_cluster_limit: Hidden[bool] = False
     """Whether the obstacle is a limit that no node group's size lifts."""
     unsuitable_groups: Hidden[int] = 0
@@ -386,6 +388,7 @@ def _read(event: Reported, cluster: ClusterView) -> ScaleUpEvent:
         obstacle=obstacle,
         mismatch=mismatch,
         taint=_name_taints(event) if only_taints else "",
+        names_taint=_TAINT.search(event.text) is not None,
         unsuitable_groups=max(len(parts), unsuitable_groups(event.text)),
         is_cluster_limit=bool(phrases) and phrases[0].meaning is Meaning.CLUSTER_LIMIT,
     )

@@ -504,4 +504,4 @@ def explain_admission(
 def _holder(evidence: AdmissionEvidence, key: str) -> QuotaHolder:
     other = evidence.about(key)
     queue, priority = other.verdict.cluster_queue, other.workload.spec.priority
-    return QuotaHolder(str(other.queued.owner), key, queue, priority)
+    return QuotaHolder(str(other.queued.owner), key, queue, priority, other.queued.owner)

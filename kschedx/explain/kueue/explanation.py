@@ -2,6 +2,8 @@
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
+from kschedx.api.words import begin_sentence
+from kschedx.cluster.ownership import Owner
 from kschedx.explain.explanation import ReportedDiagnosis
 from kschedx.fixes.fix import Fixes
 
@@ -15,6 +17,8 @@ class QuotaHolder(Record):
     """Kueue's Workload, as "namespace/name"."""
     cluster_queue: str
     priority: int
+    owner: Hidden[Owner]
+    """The owner that `name` names."""
 
 
 class AdmissionExplanation(Record):
@@ -31,7 +35,7 @@ class AdmissionExplanation(Record):
     target: Hidden[str]
     """The name to pass to `kschedx why` for a full explanation."""
     subject: Hidden[str] = ""
-    """The subject of the headline, if it is not the first of `workloads`."""
+    """The subject of the headline, such as "a pod of Job ml/a"; empty for the first workload."""
     reason_continues_state: Hidden[bool] = False
     """Whether the headline has no colon between the state and the reason."""
     finding: bool = True
@@ -71,7 +75,7 @@ class AdmissionExplanation(Record):
         """The headline: the workload's state and its cause, in one sentence."""
         state, reason = self.diagnosis.state, self.diagnosis.reason
         separator = " " if self.reason_continues_state else ": "
-        return f"{self.subject or self.workloads[0]} {state}{separator}{reason}."
+        return begin_sentence(f"{self.subject or self.workloads[0]} {state}{separator}{reason}")
 
     @property
     def details(self) -> tuple[tuple[str, str], ...]:

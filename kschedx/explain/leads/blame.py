@@ -111,6 +111,7 @@ def lead_about_itself(actor: Actor) -> Lead | None:
     name, task = program.title(), need.duty.task.format(need.name)
     way_out = _DEADLOCKS[need.kind].format(name)
     lead = Lead("actor-waits-for-itself", name, f"{name} waits for itself", actor.certainty)
+    lead = replace(lead, key=f"{program.namespace}/{program.name}")
     if actor.certainty is not Certainty.SEEN:
         step = ManualStep(f"Check whether this very pod should {task}.", (way_out,))
         return replace(lead, message=f"{name} may wait for itself", need=need.kind, steps=(step,))
@@ -176,6 +177,7 @@ def _broken(actor: Actor, program: Program, state: str, report: Sentence, step: 
         actor.certainty,
         need=need.kind,
         source=as_statement(report).source,
+        key=f"{program.namespace}/{program.name}",
         sentences=(report,),
         in_headline=True,
         wanted=need.duty.wanted.format(need.name),

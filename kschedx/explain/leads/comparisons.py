@@ -15,7 +15,7 @@ from kschedx.api.similar import meant_name
 from kschedx.api.words import agree, as_sentence, capitalized, few_names, format_count
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, PodOwner, Templated, Workload
-from kschedx.cluster.names import object_name
+from kschedx.cluster.names import object_key, object_name
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import Owner, ordinal, owner_of, pods_by_owner, pods_of
 from kschedx.cluster.programs import programs_of
@@ -249,6 +249,7 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
         in_headline=True,
         outlook="Waiting will not help.",
         steps=(step,),
+        key=pod.key,
     )
 
 
@@ -289,6 +290,7 @@ def _last_change(owner: Object | None, evidence: Evidence, facts: str) -> Lead |
         Certainty.PROBABLE if named or is_sure else Certainty.POSSIBLE,
         sentences=(as_sentence(first), as_sentence(run)) if is_told else (),
         in_headline=is_sure,
+        key=object_key(owner),
         steps=steps,
     )
 
@@ -326,7 +328,14 @@ def _rollout_waits(owner: Templated | None, evidence: Evidence) -> Iterator[Lead
         if owner or (replica.metadata.creation_timestamp or "") < created
     )
     if old:
-        pods, subject = format_count(old, "old pod"), f"{top.kind} {pod.namespace}/{top.name}"
+        pods, key = format_count(old, "old pod"), f"{pod.namespace}/{top.name}"
         message = f"the rollout of {top} waits for this pod, and keeps {pods}"
         sentences = (as_sentence(message),)
-        yield Lead("rollout-waits", subject, message, Certainty.SEEN, sentences=sentences)
+        yield Lead(
+            "rollout-waits",
+            f"{top.kind} {key}",
+            message,
+            Certainty.SEEN,
+            sentences=sentences,
+            key=key,
+        )

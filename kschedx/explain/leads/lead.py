@@ -45,6 +45,8 @@ class Lead(Record):
     outlook: Hidden[str] = ""
     """A sentence on waiting, which replaces the diagnosis's."""
     steps: Hidden[tuple[ManualStep, ...]] = ()
+    key: Hidden[str] = ""
+    """The subject as "namespace/name", if it is a pod or can own pods."""
 
     @property
     def statement(self) -> Statement:

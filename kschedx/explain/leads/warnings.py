@@ -8,7 +8,7 @@ from kschedx.api.other_object import OtherObject
 from kschedx.api.record import replace
 from kschedx.api.words import capitalized
 from kschedx.cluster.health import Fault, fault_of
-from kschedx.cluster.names import object_name
+from kschedx.cluster.names import object_key, object_name
 from kschedx.cluster.statements import Origin
 from kschedx.cluster.surroundings import present_warnings, warning_fault
 from kschedx.explain.evidence import Evidence
@@ -57,6 +57,7 @@ def _lead(code: str, item: Object, fault: Fault, evidence: Evidence) -> Lead:
         f"{'it' if is_asked else name} {fault.state}",
         Certainty.SEEN,
         source=fault.source,
+        key=object_key(item),
         sentences=(fault.statement("The pod" if item is evidence.pod else capitalized(name)),),
         in_headline=not isinstance(item, Node) or is_asked,
         steps=(ManualStep(f"Solve the problem that {source}."),),

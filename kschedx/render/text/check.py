@@ -98,8 +98,9 @@ def _write_headline(page: Page, problem: Problem, headline: str) -> None:
     start = f"{problem.severity.value}[{problem.rule}]"
     width = min(page.width, PIPE_WIDTH)
     first, *rest = wrap(f"{start}: {headline}", width, later=" " * (_MIN_GUTTER + 2))
-    line = Text(start, style=tones.SEVERITIES[problem.severity])
-    page.write_unwrapped(line.append(first.removeprefix(start), style="headline"), indent=0)
+    line = Text(first, style=tones.SEVERITIES[problem.severity])
+    line.stylize("headline", len(start))
+    page.write_unwrapped(line, indent=0)
     for text in rest:
         page.write_unwrapped(text, style="headline", indent=0)
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import itertools
-import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final
@@ -77,7 +76,7 @@ def _render(report: WhyReport, style: Style, report_count: int) -> str:
     if row is not None and not style.details:
         _write_next_command(page, row, another=is_named, has_target=report.names_namespace)
     recorded = report.recorded if style.details else ""
-    write_footer(page, f"{report.footer} {recorded}".rstrip(), gap=False)
+    write_footer(page, " ".join(filter(None, (report.footer, recorded))), gap=False)
     return page.text()
 
 
@@ -157,7 +156,7 @@ def _write_next_command(page: Page, row: OverviewRow, *, another: bool, has_targ
         wanted = "the next reason" if another else "the full answer and fixes"
         page.prose(f"For {wanted}, ask about {row.target}.")
     else:
-        command = f"{kschedx('why', row.target)} {shlex.join(options)}".rstrip()
+        command = kschedx("why", row.target, options=options)
         page.write_unwrapped(f"For the full answer and fixes: {command}", indent=0)
 
 

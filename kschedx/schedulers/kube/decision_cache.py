@@ -25,7 +25,7 @@ from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.scheduler import Decisions, Scheduler
 from kschedx.engine.traces import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
-from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run, ineligible_reason, preempt
+from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run, ineligible_cause, preempt
 from kschedx.schedulers.kube.profile import Profile
 from kschedx.schedulers.kube.scoring import score_nodes
 from kschedx.snapshot.snapshot import Snapshot
@@ -437,7 +437,7 @@ class DecisionCache(Decisions):
         dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget))
         before = dry_runs.count
         outcomes = rejections.outcomes()
-        tried = {} if ineligible_reason(pod, cluster, outcomes) else outcomes
+        tried = {} if ineligible_cause(pod, cluster, outcomes) else outcomes
         outdated = (
             cluster.nodes[name]
             for name, outcome in tried.items()

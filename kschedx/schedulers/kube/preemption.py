@@ -30,8 +30,8 @@ from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
 from kschedx.schedulers.kube.wording import fit_error, texts_of
 
-NEVER: Final = "not eligible due to preemptionPolicy=Never."
-TERMINATING: Final = "not eligible due to a terminating pod on the nominated node."
+NEVER: Final = "preemptionPolicy=Never"
+TERMINATING: Final = "a terminating pod on the nominated node"
 NOT_HELPFUL: Final = "Preemption is not helpful for scheduling"
 NO_VICTIMS: Final = "No preemption victims found for incoming pod"
 
@@ -135,8 +135,8 @@ def _terminating_by_preemption(pod: PodView) -> bool:
     )
 
 
-def ineligible_reason(pod: PodView, cluster: ClusterView, outcomes: Mapping[str, Outcome]) -> str:
-    """Return upstream's reason why the pod may not preempt others, or "" if it may.
+def ineligible_cause(pod: PodView, cluster: ClusterView, outcomes: Mapping[str, Outcome]) -> str:
+    """Return what keeps the pod from preempting others, in upstream's words, or "".
 
     `outcomes` is as for `preempt`. Upstream: PodEligibleToPreemptOthers.
     """
@@ -251,11 +251,11 @@ def preempt(
     """
     pod = filters.pod
     profile = filters.profile
-    reason = ineligible_reason(pod, cluster, outcomes)
-    if reason:
+    if cause := ineligible_cause(pod, cluster, outcomes):
         return Preemption(
             eligible=False,
-            ineligible_reason=reason,
+            ineligible_reason=f"not eligible due to {cause}.",
+            ineligible_cause=cause,
             enabled=PREEMPTION in profile.post_filter,
             undecided_by=profile.unmodelled_post_filters,
         )

@@ -88,6 +88,7 @@ def preempt(
         return Preemption(
             eligible=False,
             ineligible_reason=TERMINATING,
+            ineligible_cause=TERMINATING,
             tried_nodes=potential,
             not_helpful=not_helpful,
         )
