@@ -263,20 +263,19 @@ def map_pending(
 
     If the scheduler treats several pods alike, they share the result for the first of them.
     """
-    waiting: list[tuple[Pod, tuple[str, str]]] = []
+    waiting: list[tuple[Pod, Pod]] = []
+    pod_by_shape: dict[tuple[str, str], Pod] = {}
     for pod in pods:
         if not pod.pending:
             continue
         replay = replays.of(pod)
         # Its own status and events decide if it has a node, or if some of its fields are unknown.
         if pod.spec.node_name or replay.snapshot.unknown_of(pod):
-            waiting.append((pod, (pod.key, "")))
+            shape = pod.key, ""
         else:
-            waiting.append((pod, ("", replay.scheduler.equivalence_key(replay.cluster.view(pod)))))
+            shape = "", replay.scheduler.equivalence_key(replay.cluster.view(pod))
+        waiting.append((pod, pod_by_shape.setdefault(shape, pod)))
 
-    pod_by_shape: dict[tuple[str, str], Pod] = {}
-    for pod, shape in waiting:
-        pod_by_shape.setdefault(shape, pod)
     pods = list(pod_by_shape.values())
     numbers = itertools.count()
 
@@ -293,4 +292,4 @@ def map_pending(
     for more in spread(work_on, parts, replays.on_progress):
         results |= more
     replays.on_progress("kinds of pods", len(pods), len(pods))
-    return [(pod, results[pod_by_shape[shape].key]) for pod, shape in waiting]
+    return [(pod, results[first.key]) for pod, first in waiting]

@@ -126,9 +126,7 @@ def _resources(snapshot: Snapshot) -> _Found:
             found[item.namespace, owner] = []
     for pod in snapshot.all(Pod).values():
         above = owners_of(pod, snapshot) if snapshot.all(OtherObject) else ()
-        custom = (
-            Operated(*above_it.identity) for above_it in above if isinstance(above_it, OtherObject)
-        )
+        custom = (Operated(*item.identity) for item in above if isinstance(item, OtherObject))
         for owner in dict.fromkeys((*operators_of_pod(pod, snapshot), *custom)):
             found.setdefault((pod.namespace, owner), []).append(pod)
     known = {owner for _, owner in found}

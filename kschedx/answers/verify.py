@@ -33,15 +33,15 @@ def verify(
 ) -> VerifyReport:
     """Replay the pods of one or all namespaces, and compare with the real scheduler's results."""
     setup.scheduler.require(Ability.FILTER_NODE)
-    meter = _Verifier(snapshot, setup, on_progress)
+    verifier = _Verifier(snapshot, setup, on_progress)
     wanted = [p for p in snapshot.all(Pod).values() if namespace in (None, p.namespace)]
-    meter.compare_pending(
-        [p for p in wanted if p.key in meter.cluster.waiting and not p.terminating]
+    verifier.compare_pending(
+        [p for p in wanted if p.key in verifier.cluster.waiting and not p.terminating]
     )
-    meter.check_placed(
+    verifier.check_placed(
         [p for p in wanted if p.spec.node_name and not p.terminal and not p.terminating]
     )
-    return meter.report()
+    return verifier.report()
 
 
 class _Verifier:

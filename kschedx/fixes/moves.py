@@ -248,9 +248,10 @@ class MoveSearch:
             later = []
             for name, pods in options:
                 homeless = sum(not self._has_place(each, state, name) for each in pods)
-                if size + homeless <= left:
-                    yield from [] if homeless else [(name, pods)]
-                    later += [(name, pods)] if homeless else []
+                if not homeless:
+                    yield name, pods
+                elif size + homeless <= left:
+                    later.append((name, pods))
             yield from later
 
     def _fewest_removals(self, pod: PodView, node: NodeView) -> int:

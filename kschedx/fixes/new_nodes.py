@@ -113,7 +113,7 @@ def copies_for(pod: PodView, home: Home) -> Iterator[AddNode]:
         if edit is not None:
             # Of several allowed values, the node may have another than the first.
             wrong = needed.items() if node.name not in home.access.selected else ()
-            wanted = dict((*wrong, *_volume_labels(pod.pod, cluster)))
+            wanted = dict((*wrong, *_first_values(_volume_affinities(pod.pod, cluster))))
             labels = {_usual_key(k, node): v for k, v in wanted.items() if node.labels.get(k) != v}
             new.append(replace(edit, labels=tuple(sorted(labels.items()))))
     new.sort(key=lambda edit: (rank_of(edit, home), edit.cpu_milli, edit.memory_bytes))
@@ -192,10 +192,6 @@ def _needed_labels(pod: Pod, cluster: ClusterView) -> dict[str, str] | None:
     for key, value in _first_values(selectors):
         needed.setdefault(key, value)
     return needed if all(can_set_label(*label, cluster) for label in needed.items()) else None
-
-
-def _volume_labels(pod: Pod, cluster: ClusterView) -> Iterator[tuple[str, str]]:
-    return _first_values(_volume_affinities(pod, cluster))
 
 
 def _first_values(selectors: Iterable[NodeSelector | None]) -> Iterator[tuple[str, str]]:

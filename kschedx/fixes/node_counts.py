@@ -232,10 +232,8 @@ class _Placer:
         """
         cluster, waiting = self._start, [pod for pod in self._pods if pod.key in keys]
         for count, name in enumerate(node.names, start=1):
-            cluster, left = (
-                cluster.with_objects(node.objects([name], self._cluster)),
-                list[PodView](),
-            )
+            cluster = cluster.with_objects(node.objects([name], self._cluster))
+            left: list[PodView] = []
             for pod in waiting:
                 has_room = cluster.nodes[name].has_room_for(pod)
                 after = _bind(pod, cluster, self._scheduler) if has_room else None

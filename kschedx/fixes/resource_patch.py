@@ -184,7 +184,7 @@ class _Editor:
             if container.get("name") == main
         )
         paths = [*(f"{listed}.{n}.{RESOURCES}" for n in named), self._paths[RESOURCES]]
-        paths = [candidate for candidate in paths if self._get(candidate)]
+        paths = [path for path in paths if self._get(path)]
         if not paths:  # stating one amount would drop the other defaults
             embeds = POD_SPEC in self._paths and self._rules.resources_in_pod_spec
             self._set(self._main_container() if embeds else self._paths[RESOURCES], now[main])
@@ -200,11 +200,7 @@ class _Editor:
                     n for n in changed_keys(*requests) if n in new and new[n] == requests[0].get(n)
                 )
             for name in names:
-                stating = [
-                    candidate
-                    for candidate in paths
-                    if name in (self._get(f"{candidate}.{side}") or ())
-                ]
+                stating = [path for path in paths if name in (self._get(f"{path}.{side}") or ())]
                 # A removal must not uncover the value that was overridden.
                 for path in stating if name not in new else (stating or paths)[:1]:
                     amounts = (self._get(f"{path}.{side}") or {}) | {name: new.get(name)}
@@ -261,15 +257,8 @@ def _tests(document: Any, steps: Sequence[str]) -> Iterator[Operation]:
     for depth, parent in _parents(document, steps):
         item = value_at(parent, steps[depth]) if isinstance(parent, list) else None
         path = "/".join(("", *steps[: depth + 1]))
-        key = next(
-            (
-                candidate
-                for candidate in ("name", "key", "topologyKey")
-                if value_at(item, candidate)
-            ),
-            "",
-        )
-        if key:
+        keys = (key for key in ("name", "key", "topologyKey") if value_at(item, key))
+        if key := next(keys, ""):
             yield {"op": "test", "path": f"{path}/{key}", "value": value_at(item, key)}
 
 

@@ -5,12 +5,15 @@ from typing import ClassVar
 from kschedx.api.pod import Pod
 from kschedx.api.words import agree
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import compact_json, delete_command, join_commands, kubectl
+from kschedx.fixes.commands import delete_command
 from kschedx.fixes.edits.edit import Cost, Edit, Step, Wording
 
 
 class DeletePods(Edit):
-    """An edit that deletes other pods from a node."""
+    """An edit that deletes other pods from a node.
+
+    It is only ever named as a fix to avoid, so it has no command. `MovePod` is the safe way.
+    """
 
     code: ClassVar[str] = "delete-pods"
     cost: ClassVar[Cost] = Cost.OTHER_POD
@@ -26,12 +29,6 @@ class DeletePods(Edit):
     def message(self) -> str:
         return f"delete {' and '.join(self.pods)} on {self.node}"
 
-    def describe(self, words: Wording) -> str:
-        return f"delete {words.pods(self.pods)} on {self.node}"
-
-    def caveats(self, words: Wording) -> tuple[str, ...]:
-        return (f"Ask {agree(len(self.pods), 'its owner', 'their owners')} first.",)
-
     def any_is_recreated(self, cluster: ClusterView) -> bool:
         pods = (view.pod for view in map(cluster.find, self.pods) if view is not None)
         return any(pod.metadata.controller and not pod.terminating for pod in pods)
@@ -45,14 +42,8 @@ class DeletePods(Edit):
             f"{they} no controller and would not come back."
         )
 
-    def command(self) -> str:
-        return delete_command(self.pods)
-
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         return cluster.without_objects(Pod, self.pods)
-
-    def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        return Step(self.code, self.message, command=self.command())
 
 
 class EndDeletion(DeletePods):
@@ -73,25 +64,9 @@ class EndDeletion(DeletePods):
         are = agree(len(self.pods), "is", "are")
         return f"{' and '.join(ways)} on {self.node}, which {are} terminating already"
 
-    def describe(self, words: Wording) -> str:
-        verb = "remove the finalizers of" if any(self.finalizers) else "force-delete"
-        return f"{verb} {words.pods(self.pods)} on {self.node}"
-
     def warning(self, words: Wording, harm: str) -> str:
         verb = "removing the finalizers of" if any(self.finalizers) else "force-deleting"
         return f"Avoid {verb} {words.pods(self.pods)}: {harm}."
-
-    def command(self) -> str:
-        commands = []
-        for key, kept_by in zip(self.pods, self.finalizers, strict=True):
-            namespace, _, name = key.partition("/")
-            pod = ("pod", "-n", namespace, name)
-            if kept_by:
-                body = compact_json({"metadata": {"finalizers": None}})
-                commands.append(kubectl("patch", *pod, "--type=merge", "-p", body))
-            else:
-                commands.append(kubectl("delete", *pod, "--grace-period=0", "--force"))
-        return join_commands(commands)
 
 
 class RecreatePods(Edit):

@@ -18,7 +18,7 @@ from kschedx.api.record import replace
 from kschedx.api.words import agree
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import compact_json, kubectl
+from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step, Wording
 
 _MI: Final = 2**20
@@ -259,7 +259,10 @@ class LowerPodRequest(PodEdit):
 
 
 class LowerOverhead(Edit):
-    """An edit that lowers the overhead that a RuntimeClass adds to every pod that uses it."""
+    """An edit that lowers the overhead that a RuntimeClass adds to every pod that uses it.
+
+    That always does harm, so it has no command.
+    """
 
     code: ClassVar[str] = "lower-overhead"
     cost: ClassVar[Cost] = Cost.POD_CHANGED
@@ -293,13 +296,6 @@ class LowerOverhead(Edit):
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         overhead = {**pod.spec.overhead, self.resource: exact(self.resource, self.after)}
         return pod.with_spec(overhead=overhead), cluster
-
-    def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        overhead = {self.resource: exact(self.resource, self.after)}
-        body = compact_json({"overhead": {"podFixed": overhead}})
-        command = kubectl("patch", "runtimeclass", self.runtime_class, "--type=merge", "-p", body)
-        target = ObjectIdentity("RuntimeClass", "", self.runtime_class)
-        return Step(self.code, self.message, target, command=command)
 
 
 class InitStepsFirst(PodEdit):

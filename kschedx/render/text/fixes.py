@@ -123,5 +123,4 @@ def _write_rejected(page: Page, search: Fixes) -> None:
     for fix in search.avoid:  # each with its own "Don't": without it, a line reads as advice
         page.prose(f"Don't {fix.message}: {fix.harm}.")
     page.prose(search.why_no_moves, style="quiet")
-    if search.limit_hit:
-        page.prose(search.limit_sentence, style="quiet")
+    page.prose(search.limit_sentence, style="quiet")

@@ -14,10 +14,6 @@ def test_end_deletion() -> None:
         "remove finalizer x.io/f from a/held and force-delete a/slow on n1, which are terminating "
         "already"
     )
-    assert edit.step(pod(), cluster()).command == (
-        """kubectl patch pod -n a held --type=merge -p '{"metadata":{"finalizers":null}}' && """
-        "kubectl delete pod -n a slow --grace-period=0 --force"
-    )
 
 
 def test_moved_pods_are_recreated_on_their_new_nodes() -> None:

@@ -49,10 +49,6 @@ def test_lower_overhead() -> None:
 
     assert edit is not None
     assert edit.apply(before, cluster())[0].spec.overhead == {"memory": "50Mi"}
-    assert edit.step(before, cluster()).command == (
-        """kubectl patch runtimeclass vm --type=merge """
-        """-p '{"overhead":{"podFixed":{"memory":"50Mi"}}}'"""
-    )
     assert edit.message == (
         "lower the memory overhead of RuntimeClass vm from 200Mi to 50Mi, then recreate the pod"
     )
