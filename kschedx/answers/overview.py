@@ -141,7 +141,7 @@ def _with_remedy(row: OverviewRow, replays: AllReplays) -> OverviewRow:
     if first is not None and not first.was_replayed and replays.snapshot.unknown:
         pod = replays.snapshot.all(Pod)[row.target]
         steps = investigate(replays.of(pod).evidence(pod)).manual_steps
-        actions = (step.action for step in steps if not step.saves_input)
+        actions = (step.sentence for step in steps if not step.saves_input)
         return replace(row, remedy=next(actions, ""))
     if first is None or (first.lacking_room is None and row.placed_count is None):
         return row

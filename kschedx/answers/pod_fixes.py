@@ -156,7 +156,7 @@ class PodFixSearch(Record, dict=True):
             yield ManualStep(
                 (
                     "Give the machine or VM that runs the cluster more "
-                    f"{join_names(shortage.resources)}."
+                    f"{join_names(shortage.resources)}"
                 ),
                 ("This usually restarts the cluster.",),
                 approach=Approach.ADD_CAPACITY,
@@ -169,7 +169,7 @@ class PodFixSearch(Record, dict=True):
             return
         if taint := scale_up.event.taint:
             which = taint if scale_up.event.names_taint else f"the {scale_up.groups}'s taint"
-            action = f"Add a toleration for {which}, if the pod may use such nodes."
+            action = f"Add a toleration for {which}, if the pod may use such nodes"
             other = (
                 f"Otherwise remove the taint from the {scale_up.groups}, "
                 "which opens it to all pods."
@@ -177,7 +177,7 @@ class PodFixSearch(Record, dict=True):
             yield step(action, (other,), approach=Approach.JOIN, in_template=True)
         elif scale_up.event.mismatch:
             group = f"a {scale_up.groups} that suits the pod's {scale_up.event.mismatch}"
-            yield step(f"Give {scale_up.autoscaler} {group}.", approach=Approach.ADD_CAPACITY)
+            yield step(f"Give {scale_up.autoscaler} {group}", approach=Approach.ADD_CAPACITY)
 
     def _replacement_fix(self, edits: Edits) -> Fix:
         """Test a fix for a pod that is already bound to a node, and return the fix with its result.

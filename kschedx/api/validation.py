@@ -28,7 +28,7 @@ class InvalidField(Record):
     remedy: str = ""
     """Advice on how to correct the field; empty if that is obvious."""
     command: str = ""
-    """The command that the advice ends with."""
+    """The command that the advice ends with. `remedy` then has no full stop."""
     path: tuple[str, ...] = ()
     """The keys that lead to the value at fault, in or below `field`. A list's item is "[NAME]"."""
     is_certain: bool = True

@@ -67,7 +67,7 @@ class DaemonNodes:
 
 
 def why_excluded(item: Workload, node: NodeView) -> tuple[str, str] | None:
-    """Return why a DaemonSet wants no pod on a node, and a sentence on the remedy; else None.
+    """Return why a DaemonSet wants no pod on a node, and the remedy without a full stop; else None.
 
     The reason continues a sentence about the DaemonSet: "does not tolerate the taint x of n1".
     """
@@ -75,16 +75,16 @@ def why_excluded(item: Workload, node: NodeView) -> tuple[str, str] | None:
         return None
     for key, value in item.template.spec.node_selector.items():
         if (has := node.labels.get(key)) != value:
-            remedy = f"Give {node.name} the label {key}={value}, or correct the nodeSelector."
+            remedy = f"Give {node.name} the label {key}={value}, or correct the nodeSelector"
             if meant_name(value, [has or ""]):
-                remedy = f"Change {value} to {has} in the nodeSelector."
+                remedy = f"Change {value} to {has} in the nodeSelector"
             found = "no such label" if has is None else f"the value {has}"
             return f"selects {key}={value}, and {node.name} has {found}", remedy
     if not RequiredNodeAffinity.of(Pod(spec=item.template.spec)).matches(node):
-        remedy = "Label the node, or correct that affinity."
+        remedy = "Label the node, or correct that affinity"
         return f"has a node affinity that excludes {node.name}", remedy
     for taint in untolerated_taints(node.node.spec.taints, all_tolerations(item)):
-        remedy = f"Let it tolerate the taint {taint.key}, or remove that taint."
+        remedy = f"Let it tolerate the taint {taint.key}, or remove that taint"
         return f"does not tolerate the taint {taint} of {node.name}", remedy
     return "names another node in its template", "Remove nodeName from its template."
 

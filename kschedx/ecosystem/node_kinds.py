@@ -148,19 +148,19 @@ class Restriction(NamedTuple):
 
 _USE_EFS: Final = (
     "To stay on Fargate, bind the claim to an EFS volume that you create beforehand, "
-    "and recreate the pod."
+    "and recreate the pod"
 )
 RESTRICTIONS: Final = {
     "daemon-set": Restriction("Fargate runs no DaemonSet pods"),
     "gpu": Restriction("Fargate has no GPUs"),
     "host-network": Restriction(
         "Fargate allows no hostNetwork",
-        "To stay on Fargate, turn off hostNetwork.",
+        "To stay on Fargate, turn off hostNetwork",
         in_template=True,
     ),
     "host-port": Restriction(
         "Fargate allows no host ports",
-        "To stay on Fargate, remove the host ports.",
+        "To stay on Fargate, remove the host ports",
         in_template=True,
     ),
     "ebs": Restriction("Fargate cannot attach the EBS volume of its claim", _USE_EFS),
@@ -170,22 +170,22 @@ RESTRICTIONS: Final = {
     "unbound-claim": Restriction("Fargate refused it because its claim was not bound", _USE_EFS),
     "volume": Restriction(
         "Fargate does not support one of its volumes",
-        "To stay on Fargate, replace that volume, for example by an emptyDir or an EFS volume.",
+        "To stay on Fargate, replace that volume, for example by an emptyDir or an EFS volume",
         in_template=True,
     ),
     "privileges": Restriction(
         "Fargate allows no privileged containers or added privileges",
-        "To stay on Fargate, remove those privileges from the securityContext.",
+        "To stay on Fargate, remove those privileges from the securityContext",
         in_template=True,
     ),
     "profile": Restriction(
         "it has no working Fargate profile",
         "Make sure that an active Fargate profile with a valid pod execution role matches the pod. "
-        "Then recreate the pod.",
+        "Then recreate the pod",
     ),
     "other": Restriction(
         "Fargate has refused it",
-        "To stay on Fargate, correct what the pod's event names, and recreate the pod.",
+        "To stay on Fargate, correct what the pod's event names, and recreate the pod",
     ),
 }
 BY_MEANING: Final = {

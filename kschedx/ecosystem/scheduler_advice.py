@@ -44,80 +44,78 @@ class Usual(NamedTuple):
 
 _NODES: Final = "describe nodes"
 _LABELS: Final = "get nodes --show-labels"
-TOO_LARGE: Final = "Lower the pod's request for {}, or add a larger node."
-TOO_LARGE_IF_PINNED: Final = "Lower the pod's request for {}."
+TOO_LARGE: Final = "Lower the pod's request for {}, or add a larger node"
+TOO_LARGE_IF_PINNED: Final = "Lower the pod's request for {}"
 USUAL: Final = (
-    Usual(r'claim "(\S+)" not found', r"Create the claim \1, or correct its name.", "get pvc"),
+    Usual(r'claim "(\S+)" not found', r"Create the claim \1, or correct its name", "get pvc"),
     Usual(
         r"unbound|find available persistent volumes",
         "Read in the claim's events why it has no volume. Check that its StorageClass exists, or "
-        "that a PersistentVolume matches it.",
+        "that a PersistentVolume matches it",
         "describe pvc",
     ),
     Usual(
         _VOLUME_REASON,
-        "Look up the zone or node of the pod's volume, and make a node there available to the pod.",
+        "Look up the zone or node of the pod's volume, and make a node there available to the pod",
         "describe pv",
     ),
     Usual(
         r"pod group is not ready",
-        "Make room for all pods of the group, or lower its minAvailable.",
+        "Make room for all pods of the group, or lower its minAvailable",
         "describe podgroups",
     ),
-    Usual(r"pod affinity rules", "Check that the pods which it must run next to are running."),
-    Usual(r"anti-affinity", "Add a node, run fewer replicas, or make the anti-affinity preferred."),
-    Usual(r"missing required label", "Check the topologyKey.", _LABELS),
-    Usual(r"topology spread", "Add a node where the fewest replicas run, or raise maxSkew."),
+    Usual(r"pod affinity rules", "Check that the pods which it must run next to are running"),
+    Usual(r"anti-affinity", "Add a node, run fewer replicas, or make the anti-affinity preferred"),
+    Usual(r"missing required label", "Check the topologyKey", _LABELS),
+    Usual(r"topology spread", "Add a node where the fewest replicas run, or raise maxSkew"),
     Usual(
         r"Insufficient (\S+/[\w.-]*\w)",
-        r"Check that a node has free \1. If none lists it, its device plugin does not run.",
+        r"Check that a node has free \1. If none lists it, its device plugin does not run",
         _NODES,
     ),
     Usual(
         r"Too many pods|Insufficient pods",
-        "Add a node, or remove pods that are not needed.",
-        if_pinned="Free a pod slot on the pod's own node, or give the pod a higher priority.",
+        "Add a node, or remove pods that are not needed",
+        if_pinned="Free a pod slot on the pod's own node, or give the pod a higher priority",
     ),
     Usual(
         r"Insufficient (\S+)",
-        r"Lower the pod's request for \1, free some, or add a node.",
+        r"Lower the pod's request for \1, free some, or add a node",
         _NODES,
-        r"Free \1 on the pod's own node, lower its request, or give it a higher priority.",
+        r"Free \1 on the pod's own node, lower its request, or give it a higher priority",
     ),
     Usual(
         r"free ports",
-        "Remove the pod's hostPort, change it, or run fewer replicas.",
-        if_pinned="Stop the pod that holds the host port on that node, or change the port.",
+        "Remove the pod's hostPort, change it, or run fewer replicas",
+        if_pinned="Stop the pod that holds the host port on that node, or change the port",
     ),
-    Usual(r"max volume count", "Add a node, or move pods that have volumes.", "describe csinodes"),
+    Usual(r"max volume count", "Add a node, or move pods that have volumes", "describe csinodes"),
     *(
         Usual(re.escape(key), trouble.remedy.format(nodes="such a node"), _NODES)
         for key, trouble in TROUBLES.items()
     ),
-    Usual(_TROUBLE_REASON, "Read the conditions of the nodes.", _NODES),
+    Usual(_TROUBLE_REASON, "Read the conditions of the nodes", _NODES),
     Usual(
         SELECTOR_REASON,
-        "Correct the pod's nodeSelector or node affinity, or label a node.",
+        "Correct the pod's nodeSelector or node affinity, or label a node",
         _LABELS,
     ),
-    Usual(CORDON_REASON, "Find out why the node is cordoned, and uncordon it.", "get nodes"),
+    Usual(CORDON_REASON, "Find out why the node is cordoned, and uncordon it", "get nodes"),
     Usual(
         CONTROL_PLANE_REASON,
         r"Add a worker node. If the control plane may run pods, "
-        r"remove its taint \1, or tolerate it.",
+        r"remove its taint \1, or tolerate it",
     ),
     Usual(
         r"taint \{([\w./-]*uninitialized):",
-        r"Check that the cloud controller manager runs. It removes the taint \1 from a new node.",
+        r"Check that the cloud controller manager runs. It removes the taint \1 from a new node",
     ),
     Usual(
         r"taint \{(?!node\.kubernetes\.io/)([^\s:]+):",
-        r"If the pod may run on such a node, add a toleration for \1.",
+        r"If the pod may run on such a node, add a toleration for \1",
     ),
-    Usual(
-        r"taint\(s\)|had taints", "Compare the nodes' taints with the pod's tolerations.", _NODES
-    ),
-    Usual(r"no nodes available", "Add a node, or find out why none has joined.", "get nodes"),
+    Usual(r"taint\(s\)|had taints", "Compare the nodes' taints with the pod's tolerations", _NODES),
+    Usual(r"no nodes available", "Add a node, or find out why none has joined", "get nodes"),
 )
 """The first row whose pattern a reason has applies."""
 FIRST_REASONS: Final = _VOLUME_REASON

@@ -11,8 +11,7 @@ SERVICE_LABELS: Final = (
 """The labels with the namespace and the name of the Service. Its ports are the pod's host ports."""
 BUNDLED_SERVICES: Final = {
     "kube-system/traefik": (
-        "If you do not need the Traefik that k3s bundles, "
-        "start every server with --disable=traefik."
+        "If you do not need the Traefik that k3s bundles, start every server with --disable=traefik"
     ),
 }
 """For each Service that comes with the distribution, the advice on how to turn it off."""

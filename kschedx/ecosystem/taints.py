@@ -25,37 +25,37 @@ class Trouble(NamedTuple):
 
 TROUBLES: Final = {
     "node.cloudprovider.kubernetes.io/shutdown": Trouble(
-        "shut down", "", "Start the machine of {nodes}, or replace it."
+        "shut down", "", "Start the machine of {nodes}, or replace it"
     ),
     "node.kubernetes.io/out-of-service": Trouble(
-        "marked as out of service", "", "Repair {nodes} and then remove the taint, or replace it."
+        "marked as out of service", "", "Repair {nodes} and then remove the taint, or replace it"
     ),
     UNREACHABLE: Trouble(
-        "unreachable", "Ready", "Repair the machine, the network or the kubelet of {nodes}."
+        "unreachable", "Ready", "Repair the machine, the network or the kubelet of {nodes}"
     ),
     NOT_READY: Trouble(
-        "not ready", "Ready", "Repair the kubelet or the container runtime of {nodes}."
+        "not ready", "Ready", "Repair the kubelet or the container runtime of {nodes}"
     ),
     "node.kubernetes.io/network-unavailable": Trouble(
-        "without a network", "NetworkUnavailable", "Repair the network plugin or routes of {nodes}."
+        "without a network", "NetworkUnavailable", "Repair the network plugin or routes of {nodes}"
     ),
     "node.kubernetes.io/disk-pressure": Trouble(
         "low on disk space",
         "DiskPressure",
-        "Free disk space on {nodes}, for example of unused images and logs, or enlarge the disk.",
+        "Free disk space on {nodes}, for example of unused images and logs, or enlarge the disk",
     ),
     "node.kubernetes.io/memory-pressure": Trouble(
         "low on memory",
         "MemoryPressure",
-        "Find what uses more memory than it requests on {nodes}, and limit or move it.",
+        "Find what uses more memory than it requests on {nodes}, and limit or move it",
     ),
     "node.kubernetes.io/pid-pressure": Trouble(
-        "low on process IDs", "PIDPressure", "Limit what starts too many processes on {nodes}."
+        "low on process IDs", "PIDPressure", "Limit what starts too many processes on {nodes}"
     ),
     "NodeWithImpairedVolumes": Trouble(
         "unable to attach volumes",
         "",
-        "Restart the machine of {nodes} and then remove the taint, or replace it.",
+        "Restart the machine of {nodes} and then remove the taint, or replace it",
     ),
 }
 """The problem that each taint key marks, the most severe first."""

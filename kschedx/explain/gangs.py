@@ -420,14 +420,14 @@ class GroupExplanation(Record):
             return repairs[0]
         if self.stalled:
             part = "controllers" if self.state is GroupState.ADMITTED else "scheduler"
-            return reading_step(f"Check that volcano-{part} runs, and read its log.")
+            return reading_step(f"Check that volcano-{part} runs, and read its log")
         if not self.overdue:
-            return reading_step("Wait until those pods have terminated.") if self.leaving else None
+            return reading_step("Wait until those pods have terminated") if self.leaving else None
         namespace, _, name = self.overdue[0].partition("/")
         return reading_step(
             (
                 f"Find out why {self._relative(self.overdue)[0]} does not end: "
-                "check its finalizers and its node."
+                "check its finalizers and its node"
             ),
             kubectl("get", "pod", name, "-n", namespace, "-o", "yaml"),
         )

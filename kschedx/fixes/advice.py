@@ -169,7 +169,7 @@ def _places(fix: Fix, words: Wording) -> list[Lasting]:
 def _instructions(fix: Fix, words: Wording) -> Iterator[str]:
     """Yield the sentences on what to do. All but the first begin with "Also"."""
     actions = list(dict.fromkeys(_actions(fix, words)))
-    yield fix.advice.action if fix.advice else as_sentence(actions.pop(0))
+    yield fix.advice.sentence if fix.advice else as_sentence(actions.pop(0))
     yield from (as_sentence(f"also {action}") for action in actions)
 
 
@@ -197,7 +197,7 @@ def _advise_manual(fix: Fix, step: ManualStep, words: Wording) -> Fix:
     steps = (place.step,) if place.step.owner else fix.steps
     fix = replace(fix, steps=steps, effects=(), dips=dips, lasting=lasting)
     price = _outcome(fix, words, starts_rollout=restart.starts_rollout)
-    return replace(fix, told=(step.action, *step.notes, *price, *lasting, *step.untested))
+    return replace(fix, told=(step.sentence, *step.notes, *price, *lasting, *step.untested))
 
 
 def _warning(fix: Fix, words: Wording) -> str:

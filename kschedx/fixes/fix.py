@@ -174,7 +174,7 @@ class Fix(Record):
         """The fix's description for users: what to do, what that achieves, and its drawbacks."""
         match self.edits:
             case (ManualStep() as step,) if not self.told:
-                return (step.action, *step.notes, *step.untested)
+                return (step.sentence, *step.notes, *step.untested)
         return self.told or tuple(map(as_sentence, filter(None, (self.message, self.result))))
 
     @property

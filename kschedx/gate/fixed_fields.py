@@ -39,8 +39,8 @@ _NEVER_DELETE: Final = {
 }
 """The advice for the kinds whose deletion does harm, or waits until nothing uses the object."""
 _IN_BETWEEN: Final = {
-    "ClusterRoleBinding": "Its subjects lack these rights in between.",
-    "RoleBinding": "Its subjects lack these rights in between.",
+    "ClusterRoleBinding": "Its subjects lack these rights in between",
+    "RoleBinding": "Its subjects lack these rights in between",
 }
 
 
@@ -156,7 +156,7 @@ def _dropped_versions(old: Value, new: Value) -> Iterator[InvalidField]:
 def _with_advice(refused: InvalidField, name: ObjectName) -> InvalidField:
     if refused.remedy or name.kind in _NEVER_DELETE:
         return replace(refused, remedy=refused.remedy or _NEVER_DELETE[name.kind])
-    effect = _IN_BETWEEN.get(name.kind, "Running pods keep running.")
+    effect = _IN_BETWEEN.get(name.kind, "Running pods keep running")
     remedy = f"Keep the old value, or delete the {name.kind} before you apply. {effect}"
     namespace = ("-n", name.namespace) if name.namespace else ()
     command = kubectl("delete", f"{name.kind.lower()}/{name.name}", *namespace)

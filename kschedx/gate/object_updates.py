@@ -257,7 +257,7 @@ def _resize(update: _Update, admission: Admission) -> Iterator[InvalidField]:
         yield InvalidField(
             _SIZE,
             f"cannot grow {sizes}: StorageClass {name} does not allow expansion",
-            "Keep the old size, or allow expansion if the driver supports it.",
+            "Keep the old size, or allow expansion if the driver supports it",
             kubectl(
                 "patch", f"storageclass/{name}", "-p", compact_json({"allowVolumeExpansion": True})
             ),

@@ -55,7 +55,7 @@ def refusals_with_fixes(
         fix = ways.get(name) if refused.has_way_out else None
         if refused.command:
             step = ManualStep(refused.remedy, command=refused.command)
-            fix = replace(Fix.of_manual_step(step), told=(refused.remedy,))
+            fix = replace(Fix.of_manual_step(step), told=(step.sentence,))
         yield name, refused, fix
 
 

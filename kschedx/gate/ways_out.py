@@ -11,6 +11,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.selectors import SelectorError, parse
 from kschedx.api.storage import SHARED_MODES, PersistentVolumeClaim
+from kschedx.api.words import as_sentence
 from kschedx.api.workloads.workload import Rollable, as_rollable
 from kschedx.cluster.ownership import replicas_of, template_of
 from kschedx.cluster.references import ObjectName
@@ -27,7 +28,7 @@ from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import key_of
 
 _READY: Final = "The pods would then become Ready."
-_NO_WAY: Final = "Keep the old value. The pods would not become Ready if you recreated the {}."
+_NO_WAY: Final = "Keep the old value. The pods would not become Ready if you recreated the {}"
 _UNTESTED: Final = "kschedx cannot tell whether the pods would then become Ready."
 
 
@@ -37,19 +38,21 @@ class _Way(Record):
     target: CheckTarget
     """The workload as it is then applied."""
     sentences: tuple[str, ...]
+    """The action without its full stop, and then notes."""
     commands: tuple[str, ...]
     orphans: Sequence[Pod] = ()
     """The old pods that keep running without a controller."""
 
     def fix(self, *, is_known: bool) -> Fix:
-        steps = tuple(ManualStep(self.sentences[0], command=command) for command in self.commands)
+        action, *notes = self.sentences
+        steps = tuple(ManualStep(action, command=command) for command in self.commands)
         return Fix(
             steps[:1],
             "its pods become Ready" if is_known else "not replayed",
             complete=is_known,
             replayed=is_known,
             steps=tuple(step.instructions for step in steps),
-            told=(*self.sentences, _READY if is_known else _UNTESTED),
+            told=(as_sentence(action), *notes, _READY if is_known else _UNTESTED),
         )
 
 
@@ -117,7 +120,7 @@ def _ways(target: CheckTarget, delivery: Delivery) -> Iterator[_Way]:
             sentences = (
                 (
                     "Set rollingUpdate to null, and apply client-side, "
-                    "as a server-side apply keeps it."
+                    "as a server-side apply keeps it"
                 ),
                 "For that, use helm upgrade --server-side=false, and --client-side here.",
                 "Or patch the strategy first, which restarts no pod.",
@@ -136,7 +139,7 @@ def _recreations(target: CheckTarget, before: Object, delivery: Delivery) -> Ite
     old, new = as_rollable(before), as_rollable(item)
     if old is None or new is None:
         sentences = (
-            f"Keep the old value, use another name, or delete the {name.kind} before you apply.",
+            f"Keep the old value, use another name, or delete the {name.kind} before you apply",
             "That stops it, and the new one starts from the beginning.",
         )
         command = kubectl("delete", *where, "--cascade=foreground")
@@ -147,7 +150,7 @@ def _recreations(target: CheckTarget, before: Object, delivery: Delivery) -> Ite
         notes += (f"Set replicas to {replicas_of(target.item)} first, or it is scaled down.",)
     orphan = kubectl("delete", *where, "--cascade=orphan")
     pods = _OldPods.of(old, delivery)
-    keeping = f"{start} without its pods before you apply."
+    keeping = f"{start} without its pods before you apply"
     adopting = (keeping, "The new one adopts the pods, which keep running.", *notes)
     # The controller keeps trying to add a new claim to an old pod, and never replaces that pod.
     if _claim_names(new) <= _claim_names(old):
@@ -168,7 +171,7 @@ def _recreations(target: CheckTarget, before: Object, delivery: Delivery) -> Ite
     yield _Way(
         replace(fresh, replaces=before),
         (
-            f"{start} and its pods before you apply.",
+            f"{start} and its pods before you apply",
             "That causes downtime, but the new pods cannot take over while the old ones run.",
             *notes,
         ),

@@ -80,7 +80,7 @@ def test_fix_tells_the_action_then_the_effect_then_the_price(fix: Fix, text: str
 
 
 def test_manual_step_says_that_it_is_untested_and_introduces_its_command() -> None:
-    step = ManualStep("Install the driver.", confirm="kubectl describe pvc a")
+    step = ManualStep("Install the driver", confirm="kubectl describe pvc a")
     fix = Fix((step,), steps=(step.step(POD, CLUSTER),))
 
     assert screen(Fixes((fix,)))[0].splitlines()[1:] == [

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.quantity import PODS
-from kschedx.api.words import agree, as_sentence
+from kschedx.api.words import agree, capitalized
 from kschedx.cluster.events import latest_event
 from kschedx.cluster.ownership import workload_kind
 from kschedx.engine.causes.devices import TooFewDevices
@@ -37,8 +37,8 @@ def wait_step(evidence: Evidence) -> ManualStep | None:
         lost = [v.pod.key for v in preemption.victims if not v.pod.owner and not v.terminating]
         manifest, it = agree(len(lost), "manifest", "manifests"), agree(len(lost), "it", "them")
         save = f"Save the {manifest} of {name_pods(lost, evidence)} if you need {it} again."
-        return advise_waiting("Wait.", save) if lost else advise_waiting("Wait.")
-    return advise_waiting("Wait for the new node.") if evidence.gets_new_node else None
+        return advise_waiting("Wait", save) if lost else advise_waiting("Wait")
+    return advise_waiting("Wait for the new node") if evidence.gets_new_node else None
 
 
 def advise_waiting(action: str, *notes: str) -> ManualStep:
@@ -53,25 +53,25 @@ def recreate_step(evidence: Evidence, *notes: str, verb: str = "Delete") -> Manu
         command = recreate_command(pod, (), evidence.snapshot) if evidence.exists else ""
         save = () if command else ("Save the pod's manifest first.",)
         notes = ("It has no controller.", *save, *notes)
-        return ManualStep(f"{verb} the pod and create it again.", notes, command)
+        return ManualStep(f"{verb} the pod and create it again", notes, command)
     kind = workload_kind(owner)
     if kind.runs_to_completion:
         notes += ("That can count as a failure, and fails the Job if its backoffLimit is used up.",)
     elif not kind.recreates_deleted_pods and not operator_of_pod(pod, evidence.snapshot):
         notes += (f"Check first that its {owner.kind} replaces a deleted pod, and does not fail.",)
-    action = f"{verb} the pod, so that {evidence.workload_of(pod)} recreates it."
+    action = f"{verb} the pod, so that {evidence.workload_of(pod)} recreates it"
     return ManualStep(action, notes, delete_command([pod.key]), deleted_pods=(pod.key,))
 
 
 def edit_step(edit: Edit, evidence: Evidence, *notes: str) -> ManualStep:
     """Return the advice to correct a value in the template."""
-    action = as_sentence(
+    action = capitalized(
         f"{edit.message} in {evidence.subject_name or evidence.own_workload}, if that is meant"
     )
     return ManualStep(action, notes, edits=(edit,), in_template=True, approach=Approach.CORRECT)
 
 
-def events_step(evidence: Evidence, action: str = "Read the pod's events.") -> ManualStep:
+def events_step(evidence: Evidence, action: str = "Read the pod's events") -> ManualStep:
     """Return advice that changes nothing, with the command that shows the pod's events."""
     return reading_step(action, describe_command(evidence.pod))
 
@@ -83,26 +83,26 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
         return
     shortage, left = evidence.shortage, evidence.funnel.left
     if any(isinstance(group.cause, TooFewDevices) for group in left):
-        action = "Free or add devices that suit its claims, or claim fewer."
+        action = "Free or add devices that suit its claims, or claim fewer"
         yield ManualStep(action, confirm=kubectl("get", "resourceslices"))
     elif shortage is not None and not shortage.too_small:
         room = "a pod slot" if shortage.resource == PODS else evidence.unit(shortage.resource).noun
         yield ManualStep(
             (
                 f"Free {room} on {shortage.closest}: "
-                "ask the owners of its pods which can shrink or end."
+                "ask the owners of its pods which can shrink or end"
             ),
             ("The pod's other rules must hold there too.",),
             confirm=kubectl("describe", "node", shortage.closest),
         )
     elif situation is Situation.PLACEMENT_EXCLUDES_ALL and any(group.cause for group in left):
         yield ManualStep(
-            "Relax the pod's rules, or add a node that meets all of them.",
+            "Relax the pod's rules, or add a node that meets all of them",
             ("With --details, kschedx lists every rule that rejects a node.",),
         )
     elif quoted_reason(pod) or latest_event(evidence.snapshot, pod):
-        yield reading_step("Ask an administrator to read the scheduler's log.")
+        yield reading_step("Ask an administrator to read the scheduler's log")
     elif pod.metadata.uid:
-        yield events_step(evidence, "Read the pod's events, where its scheduler may say more.")
+        yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
     else:
-        yield reading_step("Create the pod in a test cluster, and read its events.")
+        yield reading_step("Create the pod in a test cluster, and read its events")

@@ -81,7 +81,7 @@ class ForeignRule(Record):
             return clear_annotation_step("", evidence)
         change = f"{'adds' if self.added else 'removes'} the {self.rule.words}"
         return webhook_step(
-            f"Check whether a webhook or policy {change}. If so, change that, and recreate the pod."
+            f"Check whether a webhook or policy {change}. If so, change that, and recreate the pod"
         )
 
     def _operator_step(self, evidence: Evidence) -> ManualStep:
@@ -89,14 +89,14 @@ class ForeignRule(Record):
         if differences.operator_writes_template:
             late = ("If there is none, see in its log why it has not applied a change.",)
             return ManualStep(
-                f"Check which setting makes the operator add the {self.rule.words}, and change it.",
+                f"Check which setting makes the operator add the {self.rule.words}, and change it",
                 late if differences.resource_may_be_newer else (),
             )
         source = "the webhook, policy or setting of the operator that adds"
         # To delete a pod that runs to completion may fail its job.
         if differences.resource_may_be_newer and evidence.pod.spec.restart_policy in ("", "Always"):
             return recreate_step(evidence, f"If the new pod has the rule too, change {source} it.")
-        return webhook_step(f"Change {source} the {self.rule.words}, and recreate the pod.")
+        return webhook_step(f"Change {source} the {self.rule.words}, and recreate the pod")
 
     def _annotation(self, evidence: Evidence) -> str:
         if self.rule.kind is not RuleKind.NODE_SELECTOR:
@@ -242,7 +242,7 @@ def clear_annotation_step(annotation: str, evidence: Evidence) -> ManualStep:
     delete = [delete_command([pod.key])] if pod.metadata.controller and evidence.exists else []
     start = "Set" if annotation else f"If the rule comes from {OPENSHIFT_DEFAULT}, set"
     return ManualStep(
-        f"{start} the annotation {key} to an empty text{then}.",
+        f"{start} the annotation {key} to an empty text{then}",
         (f"All new pods of namespace {pod.namespace} may then use any node.",),
         join_commands([clear, *delete]),
         deleted_pods=(pod.key,) if delete else (),

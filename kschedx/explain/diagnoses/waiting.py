@@ -286,7 +286,7 @@ class TerminationStuck(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         namespace, _, name = self.pod.partition("/")
         confirm = kubectl("describe", "pod", name, "-n", namespace)
-        yield reading_step(f"Find out why pod {name} does not end.", confirm)
+        yield reading_step(f"Find out why pod {name} does not end", confirm)
 
 
 class WaitsForTermination(Diagnosis):
@@ -331,7 +331,7 @@ class WaitsForTermination(Diagnosis):
         yield f"No {'further ' if self.nominated else ''}preemption is needed."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        yield advise_waiting("Wait.")
+        yield advise_waiting("Wait")
 
 
 class NominationOutdated(Diagnosis):

@@ -52,10 +52,10 @@ class AdmissionCheckOpen(AdmissionDiagnosis):
         check = evidence.snapshot.get(AdmissionCheck, self.checks[0]) or AdmissionCheck()
         controller = check.spec.controller_name
         if controller.endswith("/provisioning-request"):
-            action = "Read what the autoscaler says in the ProvisioningRequest."
+            action = "Read what the autoscaler says in the ProvisioningRequest"
             yield kubectl_step(action, "describe", "provisioningrequests", "-n", evidence.namespace)
         else:
-            action = f"Read the log of {controller or 'the controller'}, which answers the check."
+            action = f"Read the log of {controller or 'the controller'}, which answers the check"
             yield kubectl_step(action, "describe", "admissioncheck", self.checks[0])
 
 
@@ -194,7 +194,7 @@ class AdmissibleNow(AdmissionDiagnosis):
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         if evidence.fit and evidence.fit.is_blocked:
-            yield ManualStep("Add nodes for its flavor, or make room on those that exist.")
+            yield ManualStep("Add nodes for its flavor, or make room on those that exist")
         if evidence.workload.metadata.uid and not evidence.snapshot.has_what_if_changes:
             yield check_controller()
 
@@ -234,7 +234,7 @@ class VictimsNotLeaving(AdmissionDiagnosis):
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         for pod in evidence.kueue.index.by_key[self.victims[0]].pods[:1]:
-            action = f"Find out with its owner why pod {pod.name} does not end."
+            action = f"Find out with its owner why pod {pod.name} does not end"
             yield kubectl_step(action, "describe", "pod", pod.name, "-n", pod.namespace)
             return
         yield check_controller()
@@ -270,7 +270,7 @@ class EvictsOthers(AdmissionDiagnosis):
         yield "It gets the quota once their pods are gone." if evidence.admitted_later else other
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-        yield reading_step(f"Wait, and tell the owner of {evidence.names(self.victims)}.")
+        yield reading_step(f"Wait, and tell the owner of {evidence.names(self.victims)}")
 
 
 class BehindTheHead(AdmissionDiagnosis):
@@ -318,7 +318,7 @@ class BehindTheHead(AdmissionDiagnosis):
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         command = kschedx("why", evidence.kueue.index.by_key[self.head].target)
-        action = f"See what would help {evidence.name(self.head)}."
+        action = f"See what would help {evidence.name(self.head)}"
         yield ManualStep(action, command=command, changes=False, approach=Approach.JOIN)
 
 
@@ -358,7 +358,7 @@ class QuotaUsed(AdmissionDiagnosis):
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         for key in evidence.holders(evidence.shortfalls[0]):
             if evidence.about(key).queued.owner != evidence.queued.owner:
-                action = f"Wait, or ask the owner of {evidence.name(key)} when it ends."
+                action = f"Wait, or ask the owner of {evidence.name(key)} when it ends"
                 yield ManualStep(action, changes=False, approach=Approach.JOIN)
                 return
 

@@ -35,7 +35,7 @@ def kubectl_step(action: str, *command: str) -> ManualStep:
 
 def check_controller() -> ManualStep:
     """Return the advice to look at Kueue itself."""
-    action = "Check that Kueue's controller runs, and read its log."
+    action = "Check that Kueue's controller runs, and read its log"
     return kubectl_step(action, "logs", "deployment/kueue-controller-manager", "-n", "kueue-system")
 
 
@@ -43,4 +43,4 @@ def describe_workload(evidence: AdmissionEvidence) -> ManualStep:
     """Return the advice to read the status of the Workload."""
     name = (evidence.workload.name,) if evidence.workload.metadata.uid else ()
     command = "describe", "workloads.kueue.x-k8s.io", *name, "-n", evidence.namespace
-    return kubectl_step("Read what Kueue says about it.", *command)
+    return kubectl_step("Read what Kueue says about it", *command)

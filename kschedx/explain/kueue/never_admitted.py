@@ -9,7 +9,7 @@ from kschedx.api.kueue import GATED_BY, QUEUE_LABEL, ClusterQueue, WorkloadPrior
 from kschedx.api.numbers import parse_integer
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import PODS
-from kschedx.api.words import agree, few_names, noun_and_names
+from kschedx.api.words import agree, as_sentence, few_names, noun_and_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.units import Unit
 from kschedx.explain.kueue import sentences
@@ -48,22 +48,27 @@ class NoWorkload(AdmissionDiagnosis):
     @classmethod
     def of(cls, evidence: AdmissionEvidence) -> Self:
         """Find out why Kueue makes no Workload. Without a known cause, `remedy` is empty."""
+        cause, action = cls._cause_and_action(evidence)
+        return cls(cause, action and as_sentence(action))
+
+    @staticmethod
+    def _cause_and_action(evidence: AdmissionEvidence) -> tuple[str, str]:
         queued, snapshot = evidence.queued, evidence.snapshot
         labels, name = queued.metadata.labels, evidence.namespace
         size = parse_integer(queued.metadata.annotations.get(GROUP_SIZE, "")) or 0
         if not is_managed(evidence):
-            remedy = f"Make managedJobsNamespaceSelector in Kueue's settings match {name}."
-            return cls(f"Kueue does not manage namespace {name}", remedy)
+            remedy = f"Make managedJobsNamespaceSelector in Kueue's settings match {name}"
+            return f"Kueue does not manage namespace {name}", remedy
         if GROUP_LABEL in labels and 0 < (count := len(queued.pods)) < size:
             pods = agree(size - count, "missing pod", f"{size - count} missing pods")
             cause = f"only {count} of the {size} pods of group {labels[GROUP_LABEL]}"
-            return cls(f"{cause} {agree(count, 'exists', 'exist')}", f"Create the {pods}.")
+            return f"{cause} {agree(count, 'exists', 'exist')}", f"Create the {pods}"
         wanted = labels.get(PRIORITY_LABEL)
         known = snapshot.all(WorkloadPriorityClass)
         if wanted and wanted not in known and snapshot.read(WorkloadPriorityClass):
             other = f", or name {few_names(list(known), 'or')} in the label {PRIORITY_LABEL}"
-            remedy = f"Create WorkloadPriorityClass {wanted}{other if known else ''}."
-            return cls(f"WorkloadPriorityClass {wanted} does not exist", remedy)
+            remedy = f"Create WorkloadPriorityClass {wanted}{other if known else ''}"
+            return f"WorkloadPriorityClass {wanted} does not exist", remedy
         frameworks = evidence.kueue.replay.settings.integrations.frameworks
         integration = queued.integration
         if (
@@ -72,9 +77,9 @@ class NoWorkload(AdmissionDiagnosis):
             and frameworks
             and integration.framework not in frameworks
         ):
-            remedy = f"Add {integration.framework} to integrations.frameworks in Kueue's settings."
-            return cls(f"Kueue is not set up to manage {queued.owner.kind}s", remedy)
-        return cls("its labels and Kueue's settings show no reason")
+            remedy = f"Add {integration.framework} to integrations.frameworks in Kueue's settings"
+            return f"Kueue is not set up to manage {queued.owner.kind}s", remedy
+        return "its labels and Kueue's settings show no reason", ""
 
     def story(self, evidence: AdmissionEvidence) -> Iterator[str]:
         stays = "gated" if evidence.queued.pods else "suspended"
@@ -88,7 +93,8 @@ class NoWorkload(AdmissionDiagnosis):
             yield f"Kueue normally makes the Workload within seconds of the creation{created}."
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-        yield ManualStep(self.remedy) if self.remedy else check_controller()
+        _, action = self._cause_and_action(evidence)
+        yield ManualStep(action) if action else check_controller()
 
 
 def is_managed(evidence: AdmissionEvidence) -> bool:
@@ -165,20 +171,19 @@ class QueueInactive(AdmissionDiagnosis):
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         if evidence.verdict.obstacle is Obstacle.NO_CLUSTER_QUEUE:
-            action = f"Have the administrator create {evidence.queue_name}."
+            action = f"Have the administrator create {evidence.queue_name}"
             yield ManualStep(action, approach=Approach.JOIN)
         for inactivity in evidence.inactive:
             if inactivity.reason == "AdmissionCheckInactive":
                 action = (
-                    "Have the administrator find out why check "
-                    f"{inactivity.names[0]} is not active."
+                    f"Have the administrator find out why check {inactivity.names[0]} is not active"
                 )
                 yield kubectl_step(action, "describe", "admissioncheck", inactivity.names[0])
             elif inactivity.names:
                 kind = (
                     "ResourceFlavor" if inactivity.reason == "FlavorNotFound" else "AdmissionCheck"
                 )
-                action = f"Have the administrator create {kind} {few_names(inactivity.names)}."
+                action = f"Have the administrator create {kind} {few_names(inactivity.names)}"
                 yield ManualStep(action, approach=Approach.JOIN)
 
 
@@ -204,7 +209,7 @@ class InvalidRequests(AdmissionDiagnosis):
         return f"its {few_names(self.resources)} is {bound}"
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-        action = f"Have its owner recreate it with valid amounts of {few_names(self.resources)}."
+        action = f"Have its owner recreate it with valid amounts of {few_names(self.resources)}"
         confirm = kubectl("describe", "limitranges", "-n", evidence.namespace)
         yield ManualStep(action, confirm=confirm)
 
@@ -314,7 +319,7 @@ class NoSuitableFlavor(AdmissionDiagnosis):
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
         if any(pod_set.template.spec.affinity for pod_set in evidence.workload.spec.pod_sets):
-            action = "Have its owner make the node affinity match a flavor."
+            action = "Have its owner make the node affinity match a flavor"
             yield ManualStep(action, approach=Approach.GIVE_UP)
 
 

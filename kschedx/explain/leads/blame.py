@@ -8,7 +8,7 @@ from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.lease import Lease
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
-from kschedx.api.words import as_sentence, begin_sentence
+from kschedx.api.words import as_sentence, begin_sentence, capitalized
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.daemon_pods import all_tolerations, why_excluded
@@ -45,8 +45,8 @@ _VERSION: Final = lazy_compile(r":v?((\d+)\.(\d{1,9}))")
 _MAX_SKEW: Final = 1
 """Upstream's version skew policy lets the control plane's parts be one minor version apart."""
 _DEADLOCKS: Final = {
-    NeedKind.VOLUME: "Give {} a volume that another provisioner makes, or an emptyDir.",
-    NeedKind.WEBHOOK: "Let the webhook skip the namespace of {}, with a namespaceSelector.",
+    NeedKind.VOLUME: "Give {} a volume that another provisioner makes, or an emptyDir",
+    NeedKind.WEBHOOK: "Let the webhook skip the namespace of {}, with a namespaceSelector",
 }
 """The way out for an actor that needs what it provides."""
 _REPAIRS: Final = {
@@ -113,7 +113,7 @@ def lead_about_itself(actor: Actor) -> Lead | None:
     lead = Lead("actor-waits-for-itself", name, f"{name} waits for itself", actor.certainty)
     lead = replace(lead, key=f"{program.namespace}/{program.name}")
     if actor.certainty is not Certainty.SEEN:
-        step = ManualStep(f"Check whether this very pod should {task}.", (way_out,))
+        step = ManualStep(f"Check whether this very pod should {task}", (as_sentence(way_out),))
         return replace(lead, message=f"{name} may wait for itself", need=need.kind, steps=(step,))
     return replace(
         lead,
@@ -134,10 +134,10 @@ def missing_machine(evidence: Evidence) -> Iterator[Lead]:
     is_lost |= evidence.situation is Situation.NO_NODES
     for name, report in missing_machines(cluster) if is_overdue or is_lost else ():
         if name and is_lost:
-            action = f"Restart the kubelet of {name}, as it registers its Node only when it starts."
+            action = f"Restart the kubelet of {name}, as it registers its Node only when it starts"
             found = lead("node-unregistered", f"Node {name}", f"{name} has a Lease but no Node")
         elif not name:
-            action = "Find the instance that has not joined, and read its log or terminate it."
+            action = "Find the instance that has not joined, and read its log or terminate it"
             found = lead("node-unregistered", "an instance", "an instance has not registered")
             found = replace(found, wanted=DUTIES[NeedKind.NODE].wanted, outlook=_OVERDUE)
         else:
@@ -197,7 +197,7 @@ def _repair_step(
 ) -> ManualStep:
     """Return the step for a remedy, which is a clause. An unsure role is to be checked first."""
     if actor.certainty is Certainty.SEEN:
-        return ManualStep(as_sentence(remedy), notes, **fields)
+        return ManualStep(capitalized(remedy), notes, **fields)
     return ManualStep(_check_role(actor, program), (f"If so, {remedy}.", *notes), **fields)
 
 
@@ -206,13 +206,13 @@ def _adopted_step(actor: Actor, program: Program, step: ManualStep) -> ManualSte
     step = replace(step, in_template=False)
     if actor.certainty is Certainty.SEEN:
         return step
-    notes = f"If so: {step.action}", *step.notes
+    notes = f"If so: {step.sentence}", *step.notes
     return replace(step, action=_check_role(actor, program), notes=notes)
 
 
 def _check_role(actor: Actor, program: Program) -> str:
     task = actor.need.duty.task.format(actor.need.name)
-    return f"Check whether {_title(actor, program)} should {task}."
+    return f"Check whether {_title(actor, program)} should {task}"
 
 
 def _title(actor: Actor, program: Program) -> str:
@@ -243,7 +243,7 @@ def _broken_pod(
         return replace(lead(fault.state, report, step), code=_CIRCLE, in_headline=False)
     if any(each.code == _CIRCLE for each in deeper.lead.because):  # its answer would point back
         step = replace(step, confirm=next((s.confirm for s in deeper.lead.steps if s.confirm), ""))
-    notes = tuple(each.action for each in deeper.lead.steps[:1] if each.changes)
+    notes = tuple(each.sentence for each in deeper.lead.steps[:1] if each.changes)
     adds = fault.state == IS_PENDING and deeper.is_sure  # "cannot pull its image" says enough
     if adds:
         report = Statement(f"{subject} is Pending: {deeper.lead.message}.", deeper.lead.source)
@@ -256,7 +256,7 @@ def _broken_pod(
 
 def _only_starts(lead: Lead) -> Lead:
     """Return a lead without its blame, as the actor's pod is new."""
-    wait = advise_waiting(f"Wait until {lead.subject} has started.")
+    wait = advise_waiting(f"Wait until {lead.subject} has started")
     outlook = "Waiting should help, as that pod is new."
     lead = replace(lead, code="actor-starting", certainty=Certainty.POSSIBLE, in_headline=False)
     return replace(lead, outlook=outlook, steps=(wait,))
@@ -282,7 +282,7 @@ def _without_pod(actor: Actor, program: Program, evidence: Evidence, follow: Fol
     let_run = f"let {name} run on {actor.node}"
     if workload and workload.one_per_node and node and (excluded := why_excluded(workload, node)):
         why, remedy = excluded
-        step = repair(let_run, remedy)
+        step = repair(let_run, as_sentence(remedy))
         if RequiredNodeAffinity.of(Pod(spec=workload.template.spec)).matches(node):
             state, why = why, f"has no pod on {node.name}, whose taint keeps it out"
         if edit := _misspelt_taint(workload, node, evidence):
@@ -325,17 +325,17 @@ def check_step(actor: Actor) -> ManualStep:
     known, lease, name = actor.known, actor.lease, actor.name
     if actor.pod is not None and actor.certainty is Certainty.SEEN:
         command = "" if known.remover else log_command(actor.pod)
-        return reading_step(f"Check the log of {known.remover or name}.", command)
+        return reading_step(f"Check the log of {known.remover or name}", command)
     if actor.need.kind is NeedKind.TAINT and not known.name:
         name = f"the agent that removes {actor.need.name}"
     notes = (
-        known.check,
+        known.check and as_sentence(known.check),
         "On a managed cluster, only the provider can." if known.may_be_hidden else "",
     )
     confirm = describe_command(lease) if lease is not None else ""
     if known.follows_kubernetes and not confirm:
         confirm = kubectl("describe", "lease", known.lease, "-n", "kube-system")
-    action = f"Check that {name} runs, and read its log."
+    action = f"Check that {name} runs, and read its log"
     return reading_step(action, confirm, *filter(None, notes))
 
 

@@ -170,7 +170,7 @@ def _node_at_fault(progress: StartProgress, evidence: Evidence) -> Lead | None:
         in_headline=True,
         steps=(
             ManualStep(
-                f"Check the logs of the kubelet and the container runtime of {node.name}.",
+                f"Check the logs of the kubelet and the container runtime of {node.name}",
                 ("Until the node is repaired, a cordon keeps new pods away.",),
                 confirm=describe_command(node.node),
             ),
@@ -220,7 +220,7 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
         changes = [change for change in template_changes(*specs) if _OF_A_JOB.search(change.path)]
         name = f"CronJob {top.name}"
         command = kubectl("delete", "job", job.name, "-n", pod.namespace)
-        action = f"Delete Job {job.name}. The next run has the current template."
+        action = f"Delete Job {job.name}. The next run has the current template"
         step = ManualStep(action, command=command)
     elif owner is not None and not owner.replaces_waiting_pods and pod.spec.node_name:
         old = (
@@ -233,7 +233,7 @@ def _outdated(owner: Templated | None, evidence: Evidence) -> Lead | None:
             c for revision in old for c in changes_since(revision, owner, snapshot) if not is_held
         ]
         name, command = object_name(owner, pod.namespace), delete_command([pod.key])
-        action = f"Delete the pod, so that {name} recreates it from the current template."
+        action = f"Delete the pod, so that {name} recreates it from the current template"
         step = ManualStep(action, command=command, deleted_pods=(pod.key,))
     else:
         return None

@@ -41,7 +41,7 @@ def node_not_ready(evidence: Evidence) -> Iterator[Lead]:
         return
     has_symptom = progress.container is not None or progress.setback is not None
     if has_symptom and not node.lacks_network and (fault := fault_of(node, evidence.cluster)):
-        action = f"Repair {node.name}, beginning with its container runtime and its kubelet."
+        action = f"Repair {node.name}, beginning with its container runtime and its kubelet"
         steps = (ManualStep(action, confirm=describe_command(node)),)
         lead = _lead("condition", node, fault, evidence)
         yield replace(lead, subject=f"Node {node.name}", in_headline=True, steps=steps)
@@ -60,5 +60,5 @@ def _lead(code: str, item: Object, fault: Fault, evidence: Evidence) -> Lead:
         key=object_key(item),
         sentences=(fault.statement("The pod" if item is evidence.pod else capitalized(name)),),
         in_headline=not isinstance(item, Node) or is_asked,
-        steps=(ManualStep(f"Solve the problem that {source}."),),
+        steps=(ManualStep(f"Solve the problem that {source}"),),
     )

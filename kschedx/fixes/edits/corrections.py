@@ -10,7 +10,7 @@ from kschedx.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelectorRequirement
 from kschedx.api.similar import meant_name
-from kschedx.api.words import as_sentence, few_names
+from kschedx.api.words import capitalized, few_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.names import object_name
 from kschedx.cluster.placement import untolerated_taints
@@ -270,8 +270,8 @@ class UndoRollout(Edit):
 
     @property
     def action(self) -> str:
-        """The instruction as a sentence, for a `ManualStep`."""
-        return as_sentence(self.clause)
+        """The instruction for a `ManualStep`."""
+        return capitalized(self.clause)
 
     def apply_to_workload(self, workload: W) -> W:
         return workload.with_template(self.template)

@@ -4,6 +4,7 @@ from typing import ClassVar
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
+from kschedx.api.words import as_sentence
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, Edits, Step
@@ -16,7 +17,7 @@ class ManualStep(Edit):
     cost: ClassVar[Cost] = Cost.REPAIRED
 
     action: str
-    """The step as one sentence, such as "Install the driver ebs.csi.aws.com."."""
+    """The instruction without its full stop, such as "Install the driver ebs.csi.aws.com"."""
     notes: tuple[str, ...] = ()
     """Sentences on what the step achieves and on its drawbacks."""
     command: str = ""
@@ -48,7 +49,11 @@ class ManualStep(Edit):
 
     @property
     def message(self) -> str:
-        return self.action.removesuffix(".")
+        return self.action
+
+    @property
+    def sentence(self) -> str:
+        return as_sentence(self.action)
 
     @property
     def untested(self) -> tuple[str, ...]:

@@ -32,7 +32,7 @@ class OutsideWait(Record):
     until: str
     """A clause that follows "once", such as "the cluster is green"."""
     advice: str
-    """A sentence on what to do about it."""
+    """What to do about it, without the full stop."""
 
 
 class Basis(StrEnum):

@@ -64,7 +64,7 @@ def hook_wait(world: World, owner: Owner) -> OutsideWait | None:
         f"the {hooks} hook has passed",
         (
             f"Wait for the controller that handles the {hooks} hook, "
-            f"or find out why it does not release {few_names(names)}."
+            f"or find out why it does not release {few_names(names)}"
         ),
     )
 

@@ -490,7 +490,7 @@ class OrderedController(Controller[NamedPods]):
         return OutsideWait(
             f"{self.row.operator} restarts no Ready pod while the health is {self._health}",
             f"the cluster is {self.row.good_health}",
-            f"Wait until {self.owner} is {self.row.good_health}, or find out why it is not.",
+            f"Wait until {self.owner} is {self.row.good_health}, or find out why it is not",
         )
 
     def method(self) -> str:

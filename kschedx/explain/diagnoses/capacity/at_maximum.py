@@ -171,7 +171,7 @@ class NoPodSlot(LacksRoom):
         if held and not (work and (len(owners) > 1 or owners == {evidence.own_workload})):
             selector = ("-l", held.selector) if held.selector else ()
             yield reading_step(
-                f"Check whether the pods {held.words} are all needed.",
+                f"Check whether the pods {held.words} are all needed",
                 kubectl("get", "pods", "-n", held.pods[0].namespace, *selector),
                 "If they have leaked or keep failing, repair what creates them, then delete them.",
             )
@@ -181,7 +181,7 @@ class NoPodSlot(LacksRoom):
 
 def more_addresses_step(node: NodeView) -> ManualStep:
     """Return the advice for a node whose IP addresses limit its number of pods."""
-    action = "Use nodes with more addresses, such as a larger type or a new node pool."
+    action = "Use nodes with more addresses, such as a larger type or a new node pool"
     ways = (
         way for marks, way in MORE_SLOTS.items() if any(k.startswith(marks) for k in node.labels)
     )
@@ -189,15 +189,15 @@ def more_addresses_step(node: NodeView) -> ManualStep:
 
 
 _STEPS: Final = {
-    Obstacle.LIMIT: "Raise the {limit} of {group}.",
-    Obstacle.QUOTA: "Raise the quota in your cloud account, or free some of it.",
+    Obstacle.LIMIT: "Raise the {limit} of {group}",
+    Obstacle.QUOTA: "Raise the quota in your cloud account, or free some of it",
     Obstacle.NO_MACHINE: (
-        "Allow another instance type or zone, as the cloud has no such machine now."
+        "Allow another instance type or zone, as the cloud has no such machine now"
     ),
     Obstacle.NOT_READY: (
-        "Repair or remove the group's nodes that are not Ready, unless they are new."
+        "Repair or remove the group's nodes that are not Ready, unless they are new"
     ),
-    Obstacle.FAULT: "Find out why {autoscaler} gets no working node, and repair that.",
+    Obstacle.FAULT: "Find out why {autoscaler} gets no working node, and repair that",
 }
 
 

@@ -271,7 +271,7 @@ class ResourceUsedUp(LacksRoom):
         others = [name for name in holders if name != evidence.own_workload]
         if others and not wait_step(evidence):
             names = few_names(others)
-            action = f"Check whether {names} can be stopped, to free enough for this pod."
+            action = f"Check whether {names} can be stopped, to free enough for this pod"
             yield ManualStep(action, approach=Approach.DISTURB)
 
 
@@ -381,7 +381,7 @@ class NodesFull(LacksRoom):
         if defaults := _deciding_defaults(shortage_of(evidence), evidence):
             yield ManualStep(
                 f"If the pods use less, lower the default {self.resource} request of "
-                f"{defaults[0]}, or give their containers explicit requests.",
+                f"{defaults[0]}, or give their containers explicit requests",
                 ("A new default only reaches pods that are recreated.",),
                 approach=Approach.CORRECT,
             )

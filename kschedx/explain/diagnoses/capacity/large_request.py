@@ -247,7 +247,7 @@ class PodTooLarge(LacksRoom):
         if refusal := refusal_of_memory({MEMORY: memory}, evidence.pod, evidence.cluster):
             notes.append(f"As {refusal}, lower that too.")
         yield ManualStep(
-            f"Lower the pod's requests to at most {join_names(limits)}, if that is enough for it.",
+            f"Lower the pod's requests to at most {join_names(limits)}, if that is enough for it",
             tuple(notes),
             approach=Approach.CORRECT,
             in_template=True,
@@ -392,8 +392,8 @@ class RequestRaised(LacksRoom):
         if self.source != Source.INJECTED_CONTAINER:
             return
         if annotation := REQUEST_ANNOTATIONS.get(self.name, {}).get(self.resource):
-            action = f"Lower the request of {self.name} with the pod annotation {annotation}."
+            action = f"Lower the request of {self.name} with the pod annotation {annotation}"
             yield ManualStep(action, in_template=True, approach=Approach.CORRECT)
         else:
-            action = f"Lower the request of {self.name} in the webhook that injects it."
+            action = f"Lower the request of {self.name} in the webhook that injects it"
             yield ManualStep(action, approach=Approach.CORRECT)

@@ -7,7 +7,7 @@ from kschedx.api.devices import ResourceSlice
 from kschedx.api.quantity import PODS, amount, exact
 from kschedx.api.record import replace
 from kschedx.api.similar import closest_names, meant_name
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.api.words import agree, as_sentence, few_names, join_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.node_view import NodeView
 from kschedx.ecosystem.actors import known_actor
@@ -82,7 +82,7 @@ class DevicesUnhealthy(Diagnosis):
         return (Need(NeedKind.RESOURCE, self.resource, (self.node,), certain=False),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        action = f"Read in the log of the device plugin on {self.node} why it holds devices back."
+        action = f"Read in the log of the device plugin on {self.node} why it holds devices back"
         actor = evidence.actor(*self.needs(evidence))
         if actor.pod is not None and actor.state is ActorState.READY:
             yield reading_step(action, log_command(actor.pod))
@@ -226,7 +226,7 @@ class ResourceMissing(LacksRoom):
             return
         if self.resource.startswith(_HUGE_PAGES):
             size = self.resource.removeprefix(_HUGE_PAGES)
-            action = f"Reserve huge pages of {size} on a node's host, and restart its kubelet."
+            action = f"Reserve huge pages of {size} on a node's host, and restart its kubelet"
             yield ManualStep(
                 action, ("They come out of the node's memory.",), approach=Approach.JOIN
             )
@@ -235,7 +235,7 @@ class ResourceMissing(LacksRoom):
             yield reading_step(
                 (
                     f"Find out why the kubelet does not report {self.resource}: "
-                    f"read its log and its configuration on {node}."
+                    f"read its log and its configuration on {node}"
                 ),
                 kubectl("describe", "node", node),
             )
@@ -244,20 +244,20 @@ class ResourceMissing(LacksRoom):
 
     def _plugin_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         actor = self._actor(evidence)
-        notes = (actor.known.check,) if actor.known.check else ()
+        notes = (as_sentence(actor.known.check),) if actor.known.check else ()
         if not actor.known.per_node:
             yield ManualStep(actor.known.check)
         elif actor.state is ActorState.READY and actor.pod:
-            action = f"If {actor.node} has the hardware, find out why the plugin misses it."
+            action = f"If {actor.node} has the hardware, find out why the plugin misses it"
             if self.hardware:
-                action = f"Repair the device plugin on {actor.node}."
+                action = f"Repair the device plugin on {actor.node}"
             yield ManualStep(action, notes, confirm=log_command(actor.pod))
         elif actor.state is ActorState.UNKNOWN and not actor.known.name:
             nodes = few_names(shortage_of(evidence).nodes)
             yield ManualStep(
                 (
                     f"Check that an agent on {nodes} publishes {self.resource}, "
-                    "such as a device plugin."
+                    "such as a device plugin"
                 ),
                 ("If it was set up just now, wait. Otherwise install or repair it.",),
             )
@@ -266,7 +266,7 @@ class ResourceMissing(LacksRoom):
             verb = "Install" if actor.state is ActorState.ABSENT else "Install or repair"
             uses_claims = bool(evidence.snapshot.all(ResourceSlice))
             yield ManualStep(
-                f"{verb} {actor.name} on {where}.",
+                f"{verb} {actor.name} on {where}",
                 notes,
                 approach=Approach.JOIN if uses_claims else Approach.REPAIR,
             )

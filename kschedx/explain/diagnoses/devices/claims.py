@@ -105,10 +105,10 @@ class DeviceClaimNotCreated(Diagnosis):
             edit = CorrectValue("resourceClaimTemplateName", self.template, self.similar)
             yield edit_step(edit, evidence)
         if self.exists is False:
-            action = f"Create ResourceClaimTemplate {self.template} in namespace {pod.namespace}."
+            action = f"Create ResourceClaimTemplate {self.template} in namespace {pod.namespace}"
             yield ManualStep(action, approach=Approach.JOIN)
         elif pod.metadata.uid:
-            action = "If it stays Pending, read in the pod's events why the claim is not created."
+            action = "If it stays Pending, read in the pod's events why the claim is not created"
             yield events_step(evidence, action)
 
 
@@ -151,7 +151,7 @@ class DeviceClassMissing(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not closest_names(self.device_class, self.classes):
             yield ManualStep(
-                f"Install the driver that provides DeviceClass {self.device_class}.",
+                f"Install the driver that provides DeviceClass {self.device_class}",
                 confirm=kubectl("get", "deviceclasses"),
                 approach=Approach.JOIN,
             )
@@ -238,23 +238,23 @@ class DevicesOutOfReach(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.pods:
-            action = "Give the pod a claim of its own, if it need not share these devices."
+            action = "Give the pod a claim of its own, if it need not share these devices"
             yield ManualStep(action, approach=Approach.GIVE_UP)
         else:
-            yield advise_waiting("Wait for the scheduler's next attempt.")
+            yield advise_waiting("Wait for the scheduler's next attempt")
 
 
 _STEPS: Final = {
     devices.DeviceClaimNotFound.code: "Create ResourceClaim {name} in namespace {namespace}, or "
-    "correct its name in the pod.",
-    devices.DeviceClaimBeingDeleted.code: "Create ResourceClaim {name} again once it is gone.",
-    devices.DeviceClaimOfAnotherPod.code: "Recreate the pod, so that it gets its own claim.",
+    "correct its name in the pod",
+    devices.DeviceClaimBeingDeleted.code: "Create ResourceClaim {name} again once it is gone",
+    devices.DeviceClaimOfAnotherPod.code: "Recreate the pod, so that it gets its own claim",
     devices.MappedClaimInUse.code: (
-        "Give each pod a claim of its own, with a ResourceClaimTemplate."
+        "Give each pod a claim of its own, with a ResourceClaimTemplate"
     ),
-    devices.PoolBlocksAll.code: "Read the log of the driver that publishes the pool.",
-    devices.DeviceNotReady.code: "Read the log of the device's driver.",
-    devices.OptionalOperationsMissing.code: "Upgrade the kubelets of the nodes with the devices.",
+    devices.PoolBlocksAll.code: "Read the log of the driver that publishes the pool",
+    devices.DeviceNotReady.code: "Read the log of the device's driver",
+    devices.OptionalOperationsMissing.code: "Upgrade the kubelets of the nodes with the devices",
 }
 """The advice for each type of cause. For any other type, the advice is to correct the claim."""
 _RETRIES: Final = "The scheduler releases the claim and tries again."
@@ -306,7 +306,7 @@ class DeviceClaimUnusable(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         namespace, _, name = self.claim.partition("/")
         if self.cause != devices.LeftoverClaim.code:
-            action = _STEPS.get(self.cause, "Correct ResourceClaim {name}, and create it again.")
+            action = _STEPS.get(self.cause, "Correct ResourceClaim {name}, and create it again")
             yield ManualStep(
                 action.format(name=name, namespace=namespace),
                 confirm=kubectl("get", "resourceclaims", "-n", namespace),
@@ -357,7 +357,7 @@ class DeviceClaimFull(Diagnosis):
         return f"its claim {claim} is already used by {_MAX_PODS_PER_CLAIM} pods, the maximum"
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        yield ManualStep("Create a second claim for the further pods.", approach=Approach.JOIN)
+        yield ManualStep("Create a second claim for the further pods", approach=Approach.JOIN)
 
 
 def _full_claims(evidence: Evidence) -> dict[str, ResourceClaim]:

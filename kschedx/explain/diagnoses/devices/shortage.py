@@ -240,7 +240,7 @@ class NoDevicesPublished(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         driver = few_names(self.drivers) or f"of class {self.device_class}"
         yield ManualStep(
-            f"Check that the driver {driver} runs on nodes with such devices, and read its log.",
+            f"Check that the driver {driver} runs on nodes with such devices, and read its log",
             confirm=kubectl("get", "resourceslices"),
             changes=False,
             approach=Approach.GIVE_UP if evidence.funnel.excluded else Approach.REPAIR,
@@ -410,21 +410,21 @@ class UnsuitableDevices(Diagnosis):
             case Tainted(rule=rule):
                 who = f"DeviceTaintRule {rule}" if rule else "the driver"
                 yield reading_step(
-                    f"Find out why {who} has tainted the devices on {self.node}.",
+                    f"Find out why {who} has tainted the devices on {self.node}",
                     kubectl("describe", "devicetaintrule", rule) if rule else slices,
                     "They may be faulty.",
                 )
             case FeatureOff(gate=gate, on_node=True):
-                yield ManualStep(f"Run a kubelet with the feature gate {gate} on {self.node}.")
+                yield ManualStep(f"Run a kubelet with the feature gate {gate} on {self.node}")
             case FeatureOff(gate=gate):
                 yield ManualStep(
-                    f"Turn on the feature gate {gate} in the scheduler and the API server.",
+                    f"Turn on the feature gate {gate} in the scheduler and the API server",
                     (f"If it is on already, run kschedx again with --feature-gate {gate}=true.",),
                 )
             case None:
                 pass
             case _:
-                action = "Change the claim so that it matches what the devices report."
+                action = "Change the claim so that it matches what the devices report"
                 yield ManualStep(action, confirm=slices, approach=Approach.GIVE_UP)
 
 

@@ -106,7 +106,7 @@ class ImageNotPulled(PlacedDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield advice_step(PULL_ADVICE, evidence)
         if self._node_has_image(evidence):  # snapshots do not keep the policy
-            action = f"If container {self.container} has imagePullPolicy Always, set IfNotPresent."
+            action = f"If container {self.container} has imagePullPolicy Always, set IfNotPresent"
             note = "The node then uses its own copy, which may be older than the registry's."
             yield ManualStep(action, (note,), in_template=True, approach=Approach.GIVE_UP)
 
@@ -179,11 +179,11 @@ class WrongPlatform(PlacedDiagnosis):
         if platform and others and not _selects(evidence.pod, key):
             value = max(sorted(set(others)), key=others.count)
             add = "Add" if self.reported else "If the image is not for Windows, add"
-            action = f"{add} the nodeSelector {key}: {value} to {evidence.own_workload}."
+            action = f"{add} the nodeSelector {key}: {value} to {evidence.own_workload}"
             edits = (AddNodeSelector(key, value),)
             yield ManualStep(action, edits=edits, in_template=True, approach=Approach.JOIN)
         else:
-            action = "Use an image that is built for this node's platform."
+            action = "Use an image that is built for this node's platform"
             yield step_for(evidence, action, in_template=True, approach=Approach.CORRECT)
 
 
@@ -256,10 +256,10 @@ class MissingConfiguration(PlacedDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         what = f"{self.kind} {self.name}" if self.name else f"the {self.kind}"
         create = f"Add the key to {what}" if self.lacks_key else f"Create {what}"
-        action = f"{create}, or correct the name in {evidence.own_workload}."
+        action = f"{create}, or correct the name in {evidence.own_workload}"
         note = f"The pod can only use a {self.kind} of namespace {evidence.pod.namespace}."
         if self.for_driver:
-            action = f"{create}, or correct the reference to it in the volume."
+            action = f"{create}, or correct the reference to it in the volume"
             note = (
                 "It is for the storage driver, and belongs in the namespace that the volume names."
             )
@@ -317,7 +317,7 @@ class MemoryLimitTooLow(PlacedDiagnosis):
         if self.container:
             whose = f"container {self.container} in {whose}"
         to = ", for example to 64Mi" if amount(MEMORY, self.limit) < TINY_MEMORY_LIMIT else ""
-        action = f"Raise the memory limit of {whose}{to}."
+        action = f"Raise the memory limit of {whose}{to}"
         yield step_for(evidence, action, in_template=True, approach=Approach.CORRECT)
 
 
@@ -387,7 +387,7 @@ class InitContainerUnfinished(PlacedDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         question = "why it fails" if self.fails else "what it waits for"
-        action = f"Read the log of {self.container} to see {question}."
+        action = f"Read the log of {self.container} to see {question}"
         log = log_command(evidence.pod, self.container)
         yield ManualStep(action, confirm=log, changes=False, always=True)
 

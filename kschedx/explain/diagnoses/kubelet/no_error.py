@@ -122,18 +122,18 @@ class OwnNodeDown(PlacedDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.ready == "Gone" and not self.pinned:
             yield ManualStep(
-                "If the pod sets spec.nodeName itself, remove that field and create the pod again.",
+                "If the pod sets spec.nodeName itself, remove that field and create the pod again",
                 ("If the pod stays for long, check that kube-controller-manager runs.",),
                 approach=Approach.CORRECT,
             )
         elif self.ready != "Gone":
             yield ManualStep(
-                f"Repair or replace {self.node}, beginning with the log of its kubelet.",
+                f"Repair or replace {self.node}, beginning with the log of its kubelet",
                 confirm=kubectl("describe", "node", self.node),
             )
             if self.ready == "Unknown" and is_one_per_node(evidence.pod):
                 yield ManualStep(
-                    f"If the machine is gone for good, delete node {self.node}.",
+                    f"If the machine is gone for good, delete node {self.node}",
                     (
                         "Kubernetes then removes all its pods, so make sure that it is off.",
                         "Deleting only the pod does not help, as its DaemonSet recreates it.",
@@ -232,7 +232,7 @@ class NotStarted(PlacedDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         # Without any event of the pod, an error that a new pod would meet too may be unseen.
         informed = self.interrupted or latest_event(evidence.snapshot, evidence.pod) is not None
-        read = reading_step(f"Read the kubelet's log on {self.node}.")
+        read = reading_step(f"Read the kubelet's log on {self.node}")
         if self.pulling:
             queue = (
                 "By default a kubelet pulls one image at a time, so a large one delays all others."
@@ -240,7 +240,7 @@ class NotStarted(PlacedDiagnosis):
             read = replace(read, notes=(queue,))
         if not (informed or evidence.has_no_events):
             read = events_step(
-                evidence, f"Read the pod's events, and then the kubelet's log on {self.node}."
+                evidence, f"Read the pod's events, and then the kubelet's log on {self.node}"
             )
         stuck = progress_of(evidence).seconds is not None and not self.pulling
         delete = deletion_steps(evidence) if stuck else ()
@@ -312,7 +312,7 @@ class KubeletSilent(PlacedDiagnosis):
         if _sign_of_a_miss(evidence):
             yield from deletion_steps(evidence)
         yield reading_step(
-            f"Read the kubelet's log on {self.node}, for example with journalctl -u kubelet.",
+            f"Read the kubelet's log on {self.node}, for example with journalctl -u kubelet",
             "",
             "If it does not mention the pod, restart the kubelet. Running containers keep running.",
         )

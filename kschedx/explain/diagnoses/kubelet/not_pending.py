@@ -103,7 +103,7 @@ class RejectedByKubelet(Diagnosis):
             yield ManualStep(
                 (
                     f"{remove} spec.nodeName where the pod is created. "
-                    "If it needs this node, use a node affinity."
+                    "If it needs this node, use a node affinity"
                 ),
                 ("The scheduler then keeps the next pod Pending until it fits.",),
                 in_template=True,
@@ -112,13 +112,13 @@ class RejectedByKubelet(Diagnosis):
         elif self.error.startswith(_SCHEDULER_CHECKS):
             action = (
                 "If this happens again, look for a restart, "
-                f"a static pod or a second scheduler on {self.node}."
+                f"a static pod or a second scheduler on {self.node}"
             )
             yield reading_step(action, kubectl("describe", "node", self.node))
         else:
             is_whole = Reported.of(self.error, evidence.pod.status.message).is_whole
             confirm = "" if is_whole else describe_command(evidence.pod)
-            yield ManualStep("Correct what the kubelet's message names.", confirm=confirm)
+            yield ManualStep("Correct what the kubelet's message names", confirm=confirm)
 
 
 def _status_report(evidence: Evidence) -> Statement:
@@ -206,7 +206,7 @@ class BeingDeleted(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if (evidence.seconds_since(self.deadline) or 0) > RETRY_SECONDS:
-            yield events_step(evidence, "Find out what holds the pod: a finalizer, or its node.")
+            yield events_step(evidence, "Find out what holds the pod: a finalizer, or its node")
 
 
 def _placed_state(pod: Pod) -> str:
@@ -247,7 +247,7 @@ class HasANode(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if fault := fault_of(evidence.pod, evidence.cluster):
             log = log_command(evidence.pod, fault.container)
-            yield reading_step("Read the log of the container that fails.", log)
+            yield reading_step("Read the log of the container that fails", log)
 
 
 _MAX_CAUSES: Final = 2

@@ -136,17 +136,17 @@ class NoIpAddress(PlacedDiagnosis):
         if self.may_be_stale:
             risk = "Releasing the address of a running pod lets two pods get the same one."
             yield step_for(evidence, ADDRESS_PLUGINS[self.phrase].release, risk)
-            action = "If running pods hold all addresses, widen the range."
+            action = "If running pods hold all addresses, widen the range"
             yield ManualStep(action, approach=Approach.ADD_CAPACITY)
             return
         yield step_for(
             evidence,
-            "If the node's subnet or pod range is full, add addresses.",
+            "If the node's subnet or pod range is full, add addresses",
             "The log of the network plugin on the node tells which limit is reached.",
             approach=Approach.ADD_CAPACITY,
         )
         yield ManualStep(
-            "If the node allows more pods than it has addresses, lower maxPods of its pool.",
+            "If the node allows more pods than it has addresses, lower maxPods of its pool",
             ("That usually replaces the nodes, and the same pods may need more of them.",),
             approach=Approach.DISTURB,
         )
@@ -191,7 +191,7 @@ class SandboxNotCreated(PlacedDiagnosis):
                 evidence,
                 (
                     f"Check whether this pod sets up the plugin {_plugin(event)}, "
-                    "and so waits for itself."
+                    "and so waits for itself"
                 ),
                 (
                     f"If so, remove that plugin from /etc/cni/net.d on {self.node}, "

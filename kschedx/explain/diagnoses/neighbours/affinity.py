@@ -5,7 +5,7 @@ from typing import Self
 
 from kschedx.api.published import Hidden
 from kschedx.api.similar import meant_name
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.api.words import agree, as_sentence, few_names, join_names
 from kschedx.cluster.node_kinds import has_addresses_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME
@@ -90,10 +90,10 @@ class PartnerPending(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         partner = self.partners[0]
         if self.mutual:
-            action = "Remove the pod affinity from one of the two, so that it starts first."
+            action = "Remove the pod affinity from one of the two, so that it starts first"
             yield ManualStep(action, approach=Approach.GIVE_UP)
         else:
-            action = f"Find out why {evidence.name(partner)} is Pending."
+            action = f"Find out why {evidence.name(partner)} is Pending"
             yield reading_step(action, kschedx("why", partner))
 
     @classmethod
@@ -160,7 +160,7 @@ class NoPartner(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not _misspelling(evidence):
-            action = "Start the workload that it must run next to, or correct the rule."
+            action = "Start the workload that it must run next to, or correct the rule"
             yield ManualStep(action, approach=Approach.JOIN)
 
 
@@ -251,8 +251,8 @@ class PartnerMisplaced(Diagnosis):
         nodes = tuple(n.name for n in cluster.nodes.values() if n.labels.get(key) in domains)
         if not nodes:
             return None
-        labels = partners[0].labels.items()
-        remedy = next((steps for label, steps in PARTNER_REMEDIES.items() if label in labels), ())
+        advice = _known_advice(partners[0])
+        remedy = tuple(map(as_sentence, advice))
         keys = tuple(pod.key for pod in partners)
         full = _without_slot(evidence)
         limited = next((n.name for n in full if not has_addresses_for(len(n.pods) + 1, n)), "")
@@ -298,12 +298,13 @@ class PartnerMisplaced(Diagnosis):
         if self.lacks_addresses:
             yield more_addresses_step(evidence.cluster.nodes[self.lacks_addresses])
         if self.remedy:
-            yield ManualStep(self.remedy[0], self.remedy[1:], approach=Approach.JOIN)
+            action, *notes = _known_advice(_partners(evidence.attempt.pod, evidence.cluster)[0])
+            yield ManualStep(action, tuple(notes), approach=Approach.JOIN)
         elif self._lacks_only_room(evidence) and all(
             pod.metadata.controller and not pod.terminating for pod in pods
         ):
             yield ManualStep(
-                f"Move {few_names(owners(pods, evidence))} to a node with room for both.",
+                f"Move {few_names(owners(pods, evidence))} to a node with room for both",
                 (f"This restarts {agree(len(pods), 'that pod', 'those pods')}.",),
                 approach=Approach.DISTURB,
             )
@@ -341,6 +342,12 @@ class PartnerMisplaced(Diagnosis):
 def _without_slot(evidence: Evidence) -> list[NodeView]:
     """Return the nodes that lack nothing but a free pod slot."""
     return [evidence.cluster.nodes[name] for name in alone_on(TooManyPods, evidence)]
+
+
+def _known_advice(partner: PodView) -> tuple[str, ...]:
+    """Return an action and notes, if a known product has made the pod that is to be near."""
+    labels = partner.labels.items()
+    return next((advice for label, advice in PARTNER_REMEDIES.items() if label in labels), ())
 
 
 def _partners(pod: PodView, cluster: ClusterView) -> list[PodView]:

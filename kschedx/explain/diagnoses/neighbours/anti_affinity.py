@@ -86,7 +86,7 @@ class MoreReplicasThanDomains(Diagnosis):
             return
         word = domain_noun(self.topology_key)
         yield ManualStep(
-            f"Make the anti-affinity preferred, if replicas may share a {word} and fail together.",
+            f"Make the anti-affinity preferred, if replicas may share a {word} and fail together",
             ("Running replicas keep the old rule, so they may have to be deleted one at a time.",),
             approach=Approach.GIVE_UP,
             in_template=True,
@@ -178,7 +178,7 @@ class KeptApart(Diagnosis):
         if self._too_wide(evidence):
             yield ManualStep(
                 f"If it may run next to {self.workloads[0]}, narrow the selector of its "
-                "anti-affinity, or change the labels of those pods.",
+                "anti-affinity, or change the labels of those pods",
                 ("Either change restarts the pods that it applies to.",),
                 in_template=True,
                 approach=Approach.CORRECT,
@@ -239,7 +239,7 @@ class Repelled(Diagnosis):
             yield ManualStep(
                 (
                     "If the rule is not meant for this pod, "
-                    f"narrow it in {few_names(owners(pods, evidence))}."
+                    f"narrow it in {few_names(owners(pods, evidence))}"
                 ),
                 ("The pods that have the rule must then be recreated.",),
                 approach=Approach.JOIN,
@@ -384,7 +384,7 @@ class HostPortInUse(Diagnosis):
             yield ManualStep(
                 (
                     f"Change {taken} of Service {evidence.name(service or other)}, "
-                    "or give it another type than LoadBalancer."
+                    "or give it another type than LoadBalancer"
                 ),
                 ("Its clients must then use the new address.",),
                 approach=approach,
@@ -393,7 +393,7 @@ class HostPortInUse(Diagnosis):
             yield ManualStep(
                 (
                     f"If {self.workloads[0]} already does the same job, "
-                    f"remove {evidence.own_workload}."
+                    f"remove {evidence.own_workload}"
                 ),
                 approach=Approach.GIVE_UP,
             )

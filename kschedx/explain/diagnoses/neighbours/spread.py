@@ -92,7 +92,7 @@ class TopologyLabelMissing(Diagnosis):
             yield ManualStep(
                 (
                     f"Give each node the label {self.topology_key}, "
-                    "or use a topologyKey that they have."
+                    "or use a topologyKey that they have"
                 ),
                 approach=Approach.GIVE_UP if is_one_computer(evidence.cluster) else Approach.JOIN,
             )

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Self
 
 from kschedx.api.scheduling import RuntimeClass
-from kschedx.api.words import as_sentence, few_names
+from kschedx.api.words import few_names
 from kschedx.cluster.ownership import controllers, is_one_per_node
 from kschedx.cluster.template_differences import NODE_RULES, RuleKind
 from kschedx.engine.causes.placement import FailedRequirement
@@ -118,15 +118,15 @@ class AddedNodeRule(Diagnosis):
             )
             remove = "If the pod does not need the runtime, remove its runtimeClassName instead."
             yield ManualStep(
-                as_sentence(f"install that runtime on a node, and label it {self.requirement}"),
+                f"Install that runtime on a node, and label it {self.requirement}",
                 () if added else (remove,),
                 approach=Approach.JOIN,
             )
         else:
-            yield webhook_step(f"Find the webhook or policy that adds the rule. Change it{then}.")
+            yield webhook_step(f"Find the webhook or policy that adds the rule. Change it{then}")
         if is_one_per_node(evidence.pod):
             yield ManualStep(
-                f"Give the template of {evidence.own_workload} the rule {self.requirement} too.",
+                f"Give the template of {evidence.own_workload} the rule {self.requirement} too",
                 ("It then has no pod for the nodes that fail the rule.",),
                 in_template=True,
                 approach=Approach.GIVE_UP,

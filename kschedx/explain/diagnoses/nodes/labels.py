@@ -187,7 +187,7 @@ class InvalidComparison(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
-            f"Replace {self.value} with an integer in the node affinity.",
+            f"Replace {self.value} with an integer in the node affinity",
             in_template=True,
             approach=Approach.CORRECT,
         )
@@ -354,7 +354,7 @@ class NoMatchingNode(Diagnosis):
             is_about_place = unmet.operator == "Exists" and unmet.key in (ZONE, REGION)
             if is_about_place and correction_of(unmet, nodes) is None:
                 place = unmet.key.rpartition("/")[2]
-                action = f"Give each node the label {unmet.key}, with the name of its {place}."
+                action = f"Give each node the label {unmet.key}, with the name of its {place}"
                 yield ManualStep(action, approach=Approach.JOIN)
 
     @classmethod
@@ -435,13 +435,13 @@ class NoNodes(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not evidence.gets_new_node:
-            action = "Add a node pool, or scale one up from zero."
+            action = "Add a node pool, or scale one up from zero"
             yield ManualStep(action, approach=Approach.ADD_CAPACITY)
             marks = (evidence.snapshot.version or "", *evidence.pod.labels)
             if any("-eks-" in mark or mark.startswith("eks.amazonaws.com/") for mark in marks):
                 yield from fargate_steps(evidence)
             yield ManualStep(
-                "If machines do run, read the log of their kubelet.",
+                "If machines do run, read the log of their kubelet",
                 ("It may lack credentials, or a route to the API server.",),
                 changes=False,
                 approach=Approach.ADD_CAPACITY,
@@ -504,7 +504,7 @@ class NamedNodeMissing(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.left_over:
-            action = "Delete the pod, unless its controller does so first."
+            action = "Delete the pod, unless its controller does so first"
             keys = (evidence.pod.key,)
             yield ManualStep(action, command=delete_command(keys), deleted_pods=keys)
             return
@@ -513,7 +513,7 @@ class NamedNodeMissing(Diagnosis):
         yield ManualStep(
             (
                 f"{'Otherwise bring' if removal else 'Bring'} {few_names(self.names, 'or')} back, "
-                "or name another node in the rule."
+                "or name another node in the rule"
             ),
             ("If the pod keeps data on that node, another node does not have it.",),
         )
@@ -527,8 +527,8 @@ class NamedNodeMissing(Diagnosis):
         what = "the pod" if owner is None else f"Deployment {owner.name}"
         gone = f"If {self.names[0]} is gone for good"
         if operated is None:
-            return [ManualStep(f"{gone} and {what} was only needed there, remove that Deployment.")]
-        action = f"{gone}, remove {what} through {operated}, which owns it."
+            return [ManualStep(f"{gone} and {what} was only needed there, remove that Deployment")]
+        action = f"{gone}, remove {what} through {operated}, which owns it"
         return [ManualStep(action, ("Follow the operator's procedure for a lost node.",))]
 
 

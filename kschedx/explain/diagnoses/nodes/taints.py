@@ -170,7 +170,7 @@ class FargateOnly(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield from fargate_steps(evidence)
-        yield ManualStep("Add a node group of EC2 instances.", approach=Approach.ADD_CAPACITY)
+        yield ManualStep("Add a node group of EC2 instances", approach=Approach.ADD_CAPACITY)
 
 
 def fargate_steps(evidence: Evidence) -> Iterator[ManualStep]:
@@ -180,7 +180,7 @@ def fargate_steps(evidence: Evidence) -> Iterator[ManualStep]:
         return
     profile = (
         "To run it on Fargate, "
-        f"make sure that a Fargate profile matches namespace {pod.namespace} and its labels."
+        f"make sure that a Fargate profile matches namespace {pod.namespace} and its labels"
     )
     if _opts_out(pod):
         effect = ", which recreates it" if evidence.exists else ""

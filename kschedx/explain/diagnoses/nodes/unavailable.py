@@ -121,7 +121,7 @@ class DrainHeldUp(NodeStateDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
-            f"Let the drain end, by loosening PodDisruptionBudget {evidence.name(self.budget)}.",
+            f"Let the drain end, by loosening PodDisruptionBudget {evidence.name(self.budget)}",
             (f"The drain then evicts {name_pods(self.pods, evidence)}, which may cause downtime.",),
             confirm="" if evidence.snapshot.unknown else kschedx("simulate-drain", self.nodes[0]),
             approach=Approach.DISTURB,
@@ -357,9 +357,7 @@ class NoNetworkPlugin(NodeStateDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         tolerate = partial(ManualStep, edits=(AddToleration(NOT_READY, "", ""),), in_template=True)
         if self._actor(evidence).is_asker:
-            action = (
-                f"Let {evidence.own_workload} tolerate the taint {NOT_READY} with every effect."
-            )
+            action = f"Let {evidence.own_workload} tolerate the taint {NOT_READY} with every effect"
             needs = () if evidence.pod.spec.host_network else ("It also needs hostNetwork.",)
             yield tolerate(action, needs, approach=Approach.CORRECT)
             return
@@ -368,17 +366,17 @@ class NoNetworkPlugin(NodeStateDiagnosis):
             when = "installs the plugin" if installs else "must run before the plugin works"
             action = (
                 f"If {evidence.own_workload} {when}, "
-                f"give it a toleration of {NOT_READY} with every effect."
+                f"give it a toleration of {NOT_READY} with every effect"
             )
             yield tolerate(action, approach=Approach.REPAIR if installs else Approach.JOIN)
         if self._actor(evidence).program is None:
             yield ManualStep(
-                "Install a network plugin, such as Calico, Cilium or Flannel, if there is none.",
+                "Install a network plugin, such as Calico, Cilium or Flannel, if there is none",
                 confirm=kubectl("describe", "node", self.nodes[0]),
             )
         elif self.agent_state == ActorState.READY:
             yield ManualStep(
-                f"Check the plugin's configuration in /etc/cni/net.d on {self.nodes[0]}.",
+                f"Check the plugin's configuration in /etc/cni/net.d on {self.nodes[0]}",
                 ("If it is valid, restart the container runtime.",),
             )
 
@@ -455,13 +453,13 @@ class StartupTaint(NodeStateDiagnosis):
         if self._is_absent:
             few = len(self.nodes) <= _MAX_NODES_IN_COMMAND
             yield ManualStep(
-                f"If {actor.name} is no longer wanted, remove the taint.",
+                f"If {actor.name} is no longer wanted, remove the taint",
                 ("Also remove it from the settings of the node pool, or new nodes get it again.",),
                 command=kubectl("taint", "nodes", *self.nodes, f"{self.key}-") if few else "",
             )
-            yield ManualStep(f"Otherwise install {actor.name}.")
+            yield ManualStep(f"Otherwise install {actor.name}")
         elif actor.is_asker:
-            action = f"If {evidence.own_workload} has to remove that taint, let it tolerate it."
+            action = f"If {evidence.own_workload} has to remove that taint, let it tolerate it"
             yield ManualStep(action, in_template=True)
         elif actor.state is ActorState.UNKNOWN:
             yield check_step(actor)

@@ -163,7 +163,7 @@ class SchedulerDisagrees(Diagnosis):
                 yield ManualStep(
                     (
                         "Check that the API server is healthy. "
-                        "If it is and the pod stays Pending, restart the scheduler."
+                        "If it is and the pod stays Pending, restart the scheduler"
                     ),
                     ("No pod is scheduled until one leads again.",),
                 )
@@ -175,10 +175,10 @@ class SchedulerDisagrees(Diagnosis):
             not latest_event(evidence.snapshot, evidence.pod, "FailedScheduling")
             and not evidence.has_no_events
         ):
-            yield events_step(evidence, "Read the scheduler's latest reason in the pod's events.")
+            yield events_step(evidence, "Read the scheduler's latest reason in the pod's events")
         if _doubt(evidence):
             yield recreate_step(evidence, "The scheduler then tries it anew.")
-        settings = "If it stays Pending, check whether the scheduler has other settings."
+        settings = "If it stays Pending, check whether the scheduler has other settings"
         yield reading_step(settings, "", "kschedx replays those of --scheduler-config.")
         if _repeats_node_state(evidence):
             yield restart_step(evidence, "nodes", "If the reason stays the same, restart")

@@ -133,16 +133,16 @@ class Gated(Diagnosis):
         if gate is not None and self.missing_label:
             yield ManualStep(
                 f"Name a queue of namespace {pod.namespace} in the label {self.missing_label} of "
-                f"{evidence.workload_of(pod)}.",
+                f"{evidence.workload_of(pod)}",
                 confirm=kubectl("get", gate.queue_resource, "-n", pod.namespace),
                 approach=Approach.JOIN,
             )
         elif gate is not None and gate.objects:
             command = kubectl("describe", gate.objects, "-n", pod.namespace)
-            yield reading_step(f"Read what {gate.holder} waits for.", command)
+            yield reading_step(f"Read what {gate.holder} waits for", command)
         else:
             who = gate.holder if gate else f"the controller of {few_names(self.holders)}"
-            yield reading_step(f"Check that {who} runs, and read its log.")
+            yield reading_step(f"Check that {who} runs, and read its log")
 
 
 def _gates(evidence: Evidence) -> tuple[str, ...]:
@@ -203,16 +203,16 @@ class GangIncomplete(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not self.min_count:
-            action = f"Create {self.group} in namespace {evidence.pod.namespace}."
+            action = f"Create {self.group} in namespace {evidence.pod.namespace}"
             yield ManualStep(action, approach=Approach.JOIN)
             return
         missing = format_count(self.min_count - self.pod_count, "more pod")
         yield ManualStep(
-            f"Create {missing} in the group, or find out why its controller does not.",
+            f"Create {missing} in the group, or find out why its controller does not",
             confirm=kubectl("get", "events", "-n", evidence.pod.namespace),
             approach=Approach.JOIN,
         )
-        action = f"Create the group anew with minCount {self.pod_count}, if that is enough."
+        action = f"Create the group anew with minCount {self.pod_count}, if that is enough"
         yield ManualStep(action, approach=Approach.GIVE_UP)
 
 
@@ -273,12 +273,12 @@ class GangWaits(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if evidence.snapshot.get(PodGroup, self.group) is not None:
-            yield reading_step("Ask about the whole gang.", kschedx("why", f"pg/{self.group}"))
+            yield reading_step("Ask about the whole gang", kschedx("why", f"pg/{self.group}"))
         elif self.group:
-            action = f"Create PodGroup {self.group}, or correct its name in the pod."
+            action = f"Create PodGroup {self.group}, or correct its name in the pod"
             yield ManualStep(action, approach=Approach.JOIN)
         else:
-            yield reading_step("Check that Volcano's controller runs.")
+            yield reading_step("Check that Volcano's controller runs")
 
 
 def _deciding_cause(evidence: Evidence, key: str) -> Cause:
@@ -336,8 +336,8 @@ class GangNotChecked(Diagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         gang = gang_of(evidence.pod, evidence.snapshot)
         if gang is not None and self.min_count and (gang.condition or quoted_reason(evidence.pod)):
-            action = f"Make room for {self.min_count} such pods at the same time."
+            action = f"Make room for {self.min_count} such pods at the same time"
             yield ManualStep(action, approach=Approach.ADD_CAPACITY)
         elif gang is not None and evidence.pod.metadata.uid:
             command = kubectl("describe", gang.resource, "-n", evidence.pod.namespace)
-            yield reading_step("Look at the group.", command)
+            yield reading_step("Look at the group", command)

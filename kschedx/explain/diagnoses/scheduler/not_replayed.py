@@ -106,7 +106,7 @@ class NotReplayed(Diagnosis):
             pod, snapshot = evidence.pod, evidence.snapshot
             is_bare = snapshot.unknown_of(pod) and not (self.reasons or events_of(snapshot, pod))
             is_cut = not snapshot.unknown_of(pod).isdisjoint((unknown.EVENTS, unknown.OWNERS))
-            return [events_step(evidence, "Add the pod's events.")] if is_bare and is_cut else usual
+            return [events_step(evidence, "Add the pod's events")] if is_bare and is_cut else usual
         return list(shown.steps) if shown.reason else [*shown.steps, *usual[:1]]
 
     def outlook(self, evidence: Evidence) -> Iterator[str]:

@@ -110,7 +110,8 @@ class FargateRefuses(Diagnosis):
             action, *more = dict.fromkeys(each.remedy for each in found)
             confirm = describe_command(evidence.pod) if repairable and evidence.exists else ""
             in_template = any(each.in_template for each in found)
-            step = ManualStep(action, tuple(more), confirm=confirm, in_template=in_template)
+            notes = tuple(map(as_sentence, more))
+            step = ManualStep(action, notes, confirm=confirm, in_template=in_template)
             yield replace(step, approach=Approach.CORRECT if repairable else Approach.GIVE_UP)
 
 
@@ -150,7 +151,7 @@ def _refusal(evidence: Evidence) -> Reported | None:
 
 def _ec2_step(evidence: Evidence) -> ManualStep:
     has_ec2 = not all(is_serverless(node.node) for node in evidence.cluster.nodes.values())
-    action = "Run it on EC2 nodes." if has_ec2 else "Add a node group of EC2 instances for it."
+    action = "Run it on EC2 nodes" if has_ec2 else "Add a node group of EC2 instances for it"
     notes = [f"No Fargate profile may match its labels in namespace {evidence.pod.namespace}."]
     if SCHEDULER not in (rule.value for rule in evidence.template_differences.added):
         notes.append(f"Its manifest must not name {SCHEDULER}.")
@@ -240,16 +241,16 @@ class OtherScheduler(Diagnosis):
             return
         if ahead := self._ahead(evidence):
             note = "If not, ask its owner to shrink or remove it."
-            yield reading_step(f"Find out whether {ahead[0]} can ever start.", "", note)
+            yield reading_step(f"Find out whether {ahead[0]} can ever start", "", note)
         if group := _named_by(pod, *POD_GROUP_KEYS):
             command = kubectl("describe", "podgroup", group, "-n", pod.namespace)
-            yield reading_step("Read the status of its PodGroup.", command)
+            yield reading_step("Read the status of its PodGroup", command)
         quotable = any(event.is_verbatim for event in events_of(evidence.snapshot, pod))
         logs = list(log_steps(evidence))
         if not quotable and not evidence.has_no_events:
-            yield events_step(evidence, "Read the pod's events, where its scheduler may say more.")
+            yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
         elif not logs:
-            yield reading_step(f"Read the log of {self.scheduler_name}.")
+            yield reading_step(f"Read the log of {self.scheduler_name}")
         yield from logs
 
 
@@ -376,7 +377,7 @@ class UnknownScheduler(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if not self.similar:
-            action = f"Check that the scheduler {self.scheduler_name} is installed and runs."
+            action = f"Check that the scheduler {self.scheduler_name} is installed and runs"
             yield from tuple(log_steps(evidence)) or (reading_step(action),)
         elif self.similar != DEFAULT_NAME:
             pods = evidence.snapshot.all(Pod).values()

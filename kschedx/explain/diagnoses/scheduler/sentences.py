@@ -69,7 +69,7 @@ def scheduler_pod(evidence: Evidence) -> Pod | None:
 def log_steps(evidence: Evidence) -> Iterator[ManualStep]:
     """Yield the step to read the scheduler's log, if the snapshot has the scheduler's pod."""
     if (scheduler := scheduler_pod(evidence)) is not None:
-        yield reading_step("Read the scheduler's log.", log_command(scheduler))
+        yield reading_step("Read the scheduler's log", log_command(scheduler))
 
 
 def restart_step(evidence: Evidence, missed: str, verb: str = "Restart") -> ManualStep:
@@ -81,11 +81,11 @@ def restart_step(evidence: Evidence, missed: str, verb: str = "Restart") -> Manu
         nodes = evidence.cluster.nodes.values()
         if any(key in node.labels for node in nodes for key in MANAGED_LABELS):
             return ManualStep(
-                f"Ask your provider whether the scheduler has missed a change of {missed}.",
+                f"Ask your provider whether the scheduler has missed a change of {missed}",
                 ("Only the provider can restart it.",),
             )
         notes.append("On a managed cluster, only the provider can.")
-    action = f"{verb} the leading scheduler, which then reads all {missed}."
+    action = f"{verb} the leading scheduler, which then reads all {missed}"
     return ManualStep(action, tuple(notes))
 
 

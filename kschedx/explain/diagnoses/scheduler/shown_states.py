@@ -40,7 +40,7 @@ def nominated(evidence: Evidence) -> Iterator[ShownState]:
     is_preempting = recorded_message(pod) is not None
     why = f"preemption is making room on {node}" if is_preempting else f"it is nominated for {node}"
     command = kubectl("get", "pods", "-A", f"--field-selector=spec.nodeName={node}")
-    wait = reading_step(f"Wait. If it lasts, check which pods on {node} are Terminating.", command)
+    wait = reading_step(f"Wait. If it lasts, check which pods on {node} are Terminating", command)
     yield ShownState(why, (), (wait,), Origin.of(pod, unknown.NOMINATED))
 
 
@@ -48,7 +48,7 @@ def gated(evidence: Evidence) -> Iterator[ShownState]:
     """Tell that a scheduling gate holds the pod."""
     condition = evidence.pod.condition("PodScheduled")
     if condition is not None and condition.reason == "SchedulingGated":
-        action = "Look up its gates, and check the program that should remove them."
+        action = "Look up its gates, and check the program that should remove them"
         step = reading_step(action, _field(evidence, "spec.schedulingGates"))
         story = ("No scheduler tries the pod until its gates are removed.",)
         origin = Origin.of(evidence.pod, unknown.CONDITIONS)
@@ -60,7 +60,7 @@ def untried(evidence: Evidence) -> Iterator[ShownState]:
     pod, lacks = evidence.pod, evidence.snapshot.unknown_of(evidence.pod)
     if pod.spec.node_name or pod.status.conditions or not lacks or unknown.CONDITIONS in lacks:
         return
-    action = "Check the pod's schedulerName, and that a scheduler of this name runs."
+    action = "Check the pod's schedulerName, and that a scheduler of this name runs"
     step = reading_step(action, _field(evidence, "spec.schedulerName"))
     story = ("It has neither the condition PodScheduled nor an event. A first try leaves both.",)
     yield ShownState(
@@ -81,7 +81,7 @@ def unready_nodes(evidence: Evidence) -> Iterator[ShownState]:
     first = nodes[down[0]].node
     origin = Origin.of(first, "status.conditions[Ready]")
     state = f"{noun_and_names('node', down)} {agree(len(down), 'is', 'are')} not Ready"
-    action = f"Check the kubelet, the container runtime and the network plugin of {down[0]}."
+    action = f"Check the kubelet, the container runtime and the network plugin of {down[0]}"
     is_described = unknown.TAINTS not in evidence.snapshot.unknown_of(first)
     step = reading_step(action, "" if is_described else kubectl("describe", "node", down[0]))
     ready = next(condition for condition in first.status.conditions if condition.type == "Ready")

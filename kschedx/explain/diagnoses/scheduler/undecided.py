@@ -97,10 +97,10 @@ class KindsNotRead(Diagnosis):
             if kind.name in kinds
         )
         if self.forbidden:
-            yield reading_step(f"Ask for the right to list {few_names(self.kinds)} objects.")
+            yield reading_step(f"Ask for the right to list {few_names(self.kinds)} objects")
         elif resources:
             yield saving_step(
-                "Save the missing objects, and read them with another -f more.json.",
+                "Save the missing objects, and read them with another -f more.json",
                 resources,
                 "If the cluster has none, add --complete.",
             )
@@ -154,7 +154,7 @@ class SchedulerError(Diagnosis):
         yield "After such an error the scheduler gives up, even if other nodes fit."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        action = "Correct the field or the object that the error names."
+        action = "Correct the field or the object that the error names"
         yield ManualStep(action, approach=Approach.CORRECT)
 
 

@@ -112,5 +112,5 @@ def save_step(snapshot: Snapshot, resources: str = "nodes,pods") -> ManualStep:
     listed, partial = resources.split(","), {kind for kind, _ in snapshot.unknown}
     names = ((*kind.short, kind.plural) for kind in ALL if kind.type in partial and not kind.custom)
     resources = ",".join((*listed, *(name[0] for name in names if set(name).isdisjoint(listed))))
-    action = "For a tested answer, save these objects, and read them with another -f more.json."
+    action = "For a tested answer, save these objects, and read them with another -f more.json"
     return saving_step(action, resources)

@@ -121,11 +121,11 @@ def class_step(action: str, claim: str, storage_class: str, evidence: Evidence) 
 def start_empty(claim: str, evidence: Evidence, *notes: str) -> ManualStep:
     """Return the advice to recreate a claim. That loses its data, so it has no command to copy."""
     name = evidence.name(claim)
-    action = f"As a last resort, delete the claim {name} and create it again."
+    action = f"As a last resort, delete the claim {name} and create it again"
     if is_from_template(claim, evidence):
         action = (
             f"As a last resort, delete the claim {name} and then the pod, "
-            "so that both are recreated."
+            "so that both are recreated"
         )
     price = (
         "The new volume is empty, so the data is lost unless a backup or another replica has it."

@@ -12,7 +12,7 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, as_sentence, few_names, join_names, noun_and_names
+from kschedx.api.words import agree, capitalized, few_names, join_names, noun_and_names
 from kschedx.cluster.claims import class_of, volume_class
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
@@ -82,7 +82,7 @@ class ClassDiagnosis(ClaimDiagnosis):
         pod, cluster = evidence.pod, evidence.cluster
         is_stand_in = not (evidence.planned or pod.key in evidence.snapshot.all(Pod))
         for edit, *_ in self.edits(evidence) if is_stand_in else ():
-            action = as_sentence(edit.describe(Wording(pod, cluster, pod.namespace)))
+            action = capitalized(edit.describe(Wording(pod, cluster, pod.namespace)))
             yield ManualStep(action, (), edit.step(pod, cluster).command, approach=Approach.CORRECT)
 
     def tell_classes(self, snapshot: Snapshot) -> Iterator[str]:
@@ -208,7 +208,7 @@ class NoDefaultClass(ClassDiagnosis):
         snapshot = evidence.snapshot
         if self.default_class:
             if not self.is_replayable(snapshot):
-                action = f"If it lasts, set storageClassName to {self.default_class} in the claim."
+                action = f"If it lasts, set storageClassName to {self.default_class} in the claim"
                 yield class_step(action, self.claim, self.default_class, evidence)
             return
         yield from use_existing_volume(self.item(evidence), evidence)
@@ -216,13 +216,13 @@ class NoDefaultClass(ClassDiagnosis):
         yield from drivers
         dynamic = sorted(c.name for c in snapshot.all(StorageClass).values() if not is_static(c))
         if names := self.usable_classes or dynamic:
-            action = f"{'Then mark' if drivers else 'Mark'} StorageClass {names[0]} as the default."
+            action = f"{'Then mark' if drivers else 'Mark'} StorageClass {names[0]} as the default"
             others = f"{few_names(names[1:], 'or')} would do too." if names[1:] else ""
             notes = tuple(filter(None, ("All claims that name no class then get it.", others)))
             command = kubectl("annotate", "sc", names[0], f"{_DEFAULT}=true", "--overwrite")
             yield ManualStep(action, notes, command, approach=Approach.JOIN)
             return
-        action = "Install a storage provisioner, and mark its StorageClass as the default."
+        action = "Install a storage provisioner, and mark its StorageClass as the default"
         yield ManualStep(action, approach=Approach.JOIN)
         yield create_volume(self.item(evidence))
 
@@ -289,7 +289,7 @@ class ClassMissing(ClassDiagnosis):
         yield from use_existing_volume(self.item(evidence), evidence)
         yield from self.unreplayed_steps(evidence)
         if self._closest:
-            action = f"Create StorageClass {self.storage_class} as a copy of {self._closest}."
+            action = f"Create StorageClass {self.storage_class} as a copy of {self._closest}"
             notes = ("The claim can then stay as it is.",)
             command = copy_class_command(self._closest, self.storage_class)
             yield ManualStep(action, notes, command, approach=Approach.JOIN)
@@ -298,7 +298,7 @@ class ClassMissing(ClassDiagnosis):
         yield ManualStep(
             (
                 f"Create StorageClass {self.storage_class}, "
-                "with a provisioner that runs in the cluster."
+                "with a provisioner that runs in the cluster"
             ),
             approach=Approach.JOIN,
         )
@@ -367,7 +367,7 @@ class ClassTopology(Diagnosis):
         yield ManualStep(
             (
                 f"Recreate StorageClass {self.storage_class} with allowedTopologies "
-                "that include a usable node."
+                "that include a usable node"
             ),
             ("Existing volumes are not affected.",),
             approach=Approach.GIVE_UP,
@@ -474,13 +474,13 @@ class NoMatchingVolume(ClassDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         claim, snapshot = self.item(evidence), evidence.snapshot
         if self._binds_soon(evidence) or not snapshot.read(PersistentVolume):
-            yield reading_step("If it lasts, read the claim's events.", self.describe)
+            yield reading_step("If it lasts, read the claim's events", self.describe)
             return
         yield from (*self.unreplayed_steps(evidence), *use_existing_volume(claim, evidence))
         if named := claim.spec.volume_name:
             verb = "Create" if snapshot.get(PersistentVolume, named) is None else "Correct"
             yield ManualStep(
-                f"{verb} PersistentVolume {named}, or recreate the claim without volumeName.",
+                f"{verb} PersistentVolume {named}, or recreate the claim without volumeName",
                 confirm=self.describe,
                 approach=Approach.JOIN,
             )
@@ -494,7 +494,7 @@ class NoMatchingVolume(ClassDiagnosis):
         has_class = snapshot.get(StorageClass, self.storage_class) is not None
         if not claim.spec.selector and (has_class or not self.is_replayable(snapshot)):
             for name in self.usable_classes[:1]:
-                action = f"Recreate the claim with StorageClass {name}, which has a provisioner."
+                action = f"Recreate the claim with StorageClass {name}, which has a provisioner"
                 yield class_step(action, self.claim, name, evidence)
 
     def _other_claims(self, evidence: Evidence) -> list[str]:

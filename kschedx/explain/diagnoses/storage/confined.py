@@ -262,10 +262,10 @@ class VolumeOnNode(VolumeInZone):
         for group in other_groups(evidence, out_of_reach(evidence)):
             node, cause = group.nodes[0], group.cause
             if _is_down(group):
-                yield ManualStep(f"Repair {node}.", confirm=kubectl("describe", "node", node))
+                yield ManualStep(f"Repair {node}", confirm=kubectl("describe", "node", node))
             elif isinstance(cause, InsufficientResource) and group.stage is Stage.CAPACITY:
                 missing = evidence.unit(cause.resource).amount(cause.short_by(), needed=True)
-                action = f"Enlarge {node} by {missing}, and keep its disk."
+                action = f"Enlarge {node} by {missing}, and keep its disk"
                 yield ManualStep(action, approach=Approach.ADD_CAPACITY)
 
     def last_steps(self, evidence: Evidence, offered: Edits) -> Iterator[ManualStep]:
@@ -274,7 +274,7 @@ class VolumeOnNode(VolumeInZone):
             return
         if not any(map(_is_down, other_groups(evidence, out_of_reach(evidence)))):
             name = evidence.name(self.claim)
-            action = f"Copy the data of claim {name} to a volume on a node that can take the pod."
+            action = f"Copy the data of claim {name} to a volume on a node that can take the pod"
             then = "Then recreate the claim for that volume."
             yield ManualStep(action, (then,), approach=Approach.JOIN)
         late = "Use a StorageClass with WaitForFirstConsumer, or this can happen again."

@@ -30,7 +30,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import AddToleration, RunBeside
 
 _ONE_REPLICA: Final = ManualStep(
-    "Run one replica, or give each its own claim with a StatefulSet's volumeClaimTemplates.",
+    "Run one replica, or give each its own claim with a StatefulSet's volumeClaimTemplates",
     approach=Approach.GIVE_UP,
 )
 
@@ -149,19 +149,19 @@ class VolumeElsewhere(ClaimDiagnosis):
             yield ManualStep(
                 (
                     f"Make sure that {self.node} is switched off, "
-                    "then give it the taint node.kubernetes.io/out-of-service."
+                    "then give it the taint node.kubernetes.io/out-of-service"
                 ),
                 ("Its volumes are then detached.", "If it still runs, that can corrupt the data."),
             )
         elif self._leaving(evidence):
-            yield advise_waiting("Wait until the volume is detached.")
+            yield advise_waiting("Wait until the volume is detached")
         elif self._relation(evidence) == "replica":
             yield _ONE_REPLICA
         elif not self._relation(evidence) or not self._rollout_is_simulated(evidence):
-            action = f"Stop {self._users(evidence)} first."
+            action = f"Stop {self._users(evidence)} first"
             yield ManualStep(action, ("That interrupts its work.",), approach=Approach.DISTURB)
         if not self._leaving(evidence) and self._relation(evidence) != "rollout":
-            action = "To share the data between nodes, copy it to a ReadWriteMany volume."
+            action = "To share the data between nodes, copy it to a ReadWriteMany volume"
             yield ManualStep(action, approach=Approach.DISTURB)
 
     def _rollout_is_simulated(self, evidence: Evidence) -> bool:
@@ -260,7 +260,7 @@ class VolumeInUse(Diagnosis):
             yield ManualStep(
                 (
                     "Give the pod a volume of its own, "
-                    f"or stop {self._users(evidence)} if it is no longer needed."
+                    f"or stop {self._users(evidence)} if it is no longer needed"
                 ),
                 approach=Approach.GIVE_UP,
             )

@@ -78,12 +78,12 @@ class CapacityNotPublished(ClaimDiagnosis):
         yield reading_step(
             (
                 f"Check that the provisioner of {self.driver} runs with --enable-capacity, "
-                "and read its log."
+                "and read its log"
             ),
             kubectl("describe", "csidriver", self.driver),
         )
         yield ManualStep(
-            f"Set storageCapacity to false in CSIDriver {self.driver}.",
+            f"Set storageCapacity to false in CSIDriver {self.driver}",
             ("The scheduler may then choose a node whose disks are full.",),
             kubectl("patch", "csidriver", self.driver, "-p", '{"spec":{"storageCapacity":false}}'),
             approach=Approach.GIVE_UP,
@@ -130,7 +130,7 @@ class DriverNotOnNode(Diagnosis):
         causes = evidence.causes.by_node
         node = min(decisive(evidence, DriverNotInstalled), key=lambda name: len(causes[name]))
         yield ManualStep(
-            f"Get the pod of {self.drivers[0]} running on {node}.",
+            f"Get the pod of {self.drivers[0]} running on {node}",
             ("Its DaemonSet must select the node and tolerate its taints.",),
             confirm=kubectl("describe", "csinode", node),
         )
@@ -208,13 +208,13 @@ class StorageFull(Diagnosis):
         yield ManualStep(
             (
                 f"Give {self.node} at least {missing} more storage of class {self.storage_class}, "
-                "by adding a disk or removing unused volumes."
+                "by adding a disk or removing unused volumes"
             ),
             approach=Approach.ADD_CAPACITY,
         )
         if self.largest_bytes:
             size = show_bytes(self.largest_bytes)
-            action = f"If {size} is enough, recreate the claim with that size."
+            action = f"If {size} is enough, recreate the claim with that size"
             yield ManualStep(action, ("It has no data yet.",), approach=Approach.GIVE_UP)
 
 
@@ -307,10 +307,10 @@ class VolumeLimit(Diagnosis):
             yield ManualStep(
                 (
                     f"Use at most {format_count(self.limit, 'volume')} in the pod, "
-                    "or add a node of a type that attaches more."
+                    "or add a node of a type that attaches more"
                 ),
                 approach=Approach.GIVE_UP,
             )
         elif self.unused:
-            action = f"Find out why unused volumes stay attached to {self.node}."
+            action = f"Find out why unused volumes stay attached to {self.node}"
             yield reading_step(action, kubectl("get", "volumeattachments"))

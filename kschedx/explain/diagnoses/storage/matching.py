@@ -125,7 +125,7 @@ def use_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Ite
         yield ManualStep(
             (
                 f"Remove the claimRef of PersistentVolume {volume.name}, "
-                "so that it can be bound again."
+                "so that it can be bound again"
             ),
             ("The pod then sees the data of the former claim.",),
             kubectl("patch", "pv", volume.name, "-p", '{"spec":{"claimRef":null}}'),
@@ -135,7 +135,7 @@ def use_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Ite
         value = name or '""'
         action = (
             f"To use PersistentVolume {volume.name}, "
-            f"recreate the claim with storageClassName {value}."
+            f"recreate the claim with storageClassName {value}"
         )
         edit = replace(ProvideClaim.of(key_of(claim), name, evidence.cluster), volume=volume.name)
         command = edit.step(evidence.pod, evidence.cluster).command
@@ -161,7 +161,7 @@ def create_volume(claim: PersistentVolumeClaim, where: str = "") -> ManualStep:
         needs.append("volumeMode Block")
     if labels := [requirement_words(failure) for failure in unmet_labels(claim.spec.selector, {})]:
         needs.append(f"the {noun_and_names('label', labels)}")
-    action = f"Create a PersistentVolume {of_class}{where}, with {join_names(needs)}."
+    action = f"Create a PersistentVolume {of_class}{where}, with {join_names(needs)}"
     return ManualStep(action, approach=Approach.JOIN)
 
 

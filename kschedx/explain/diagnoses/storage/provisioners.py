@@ -17,6 +17,7 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
+from kschedx.api.words import as_sentence
 from kschedx.cluster.claims import MatchFinder, class_of
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.statements import Origin, Sentence, Statement
@@ -167,15 +168,15 @@ def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> Manual
     if successor and (snapshot.get(CSIDriver, successor) or is_registered(successor, snapshot)):
         action = (
             f"Create a StorageClass with the provisioner {successor}, "
-            "and recreate the claim with it."
+            "and recreate the claim with it"
         )
         notes = ("This cluster has that driver instead.",)
         return ManualStep(action, notes, confirm=confirm, approach=Approach.CORRECT)
     if is_installed(driver, evidence):
-        return reading_step(f"Find out why the pods of the driver {driver} do not run.", confirm)
-    hints = tuple(filter(None, [known_actor(NeedKind.VOLUME, driver).check]))
+        return reading_step(f"Find out why the pods of the driver {driver} do not run", confirm)
+    hints = tuple(map(as_sentence, filter(None, [known_actor(NeedKind.VOLUME, driver).check])))
     return ManualStep(
-        f"Install the driver {driver}, if the cluster lacks it.", hints, confirm=confirm
+        f"Install the driver {driver}, if the cluster lacks it", hints, confirm=confirm
     )
 
 
@@ -311,7 +312,7 @@ class ProvisionerAbsent(ClaimDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield install_driver(self.driver, evidence, self.describe)
         for name in usable_classes(evidence.snapshot)[:1]:
-            action = f"Recreate the claim with StorageClass {name}."
+            action = f"Recreate the claim with StorageClass {name}"
             yield class_step(action, self.claim, name, evidence)
 
 
@@ -363,7 +364,7 @@ class VolumeNotCreated(ClaimDiagnosis):
         yield "Preemption cannot help."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        action = f"If it lasts, check that the controller of {self.driver} runs, and read its log."
+        action = f"If it lasts, check that the controller of {self.driver} runs, and read its log"
         is_read = evidence.snapshot.read(Event, evidence.pod.namespace)
         yield reading_step(action, "" if is_read else self.describe)
 

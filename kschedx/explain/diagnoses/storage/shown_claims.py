@@ -63,13 +63,13 @@ def shown_claim(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Sh
     nearest, by_hand = list(_nearest(claim, evidence)), list(_volume_steps(claim, evidence))
     around = (*told, *_classes(snapshot), *nearest)
     if event and (named := re.search(_PROVISIONER, event.text)):
-        action = f"Check that the provisioner {named[1]} is installed and runs, and read its log."
+        action = f"Check that the provisioner {named[1]} is installed and runs, and read its log"
         step = reading_step(action, kubectl("get", "pods", "-A"))
         yield ShownState(f"{subject} waits for the provisioner {named[1]}", told, [step], origin)
     elif (event and event.meaning is Meaning.NO_CLASS) or (is_known and not name):
-        action = "Mark a StorageClass as the default, or name one in the claim."
+        action = "Mark a StorageClass as the default, or name one in the claim"
         if snapshot.read(StorageClass) and not snapshot.all(StorageClass):
-            action = "Install a storage provisioner, and mark its StorageClass as the default."
+            action = "Install a storage provisioner, and mark its StorageClass as the default"
         step = _step(action, snapshot)
         steps = [*by_hand, step] if snapshot.all(PersistentVolume) else [step, *by_hand]
         why = f"{subject} has no StorageClass, and is bound to no volume"
@@ -83,12 +83,12 @@ def shown_claim(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[Sh
     elif missing:
         name = "".join(missing.names[:1])
         step = _step(
-            f"Create StorageClass {name}, or recreate the claim with one that exists.", snapshot
+            f"Create StorageClass {name}, or recreate the claim with one that exists", snapshot
         )
         why = f"{subject} needs StorageClass {name}, which was not found"
         yield ShownState(why, around, [step], origin)
     elif is_known and storage_class is None and around:
-        action = f"Check that StorageClass {name} exists. If not, create it, or use another."
+        action = f"Check that StorageClass {name} exists. If not, create it, or use another"
         step = _step(action, snapshot)
         steps = [*by_hand, step] if has_volumes else [step]
         story = (f"The claim names StorageClass {name}.", *around)
@@ -176,11 +176,11 @@ def _volume_steps(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[
     if len(free) == 1 and (place := _place(free[0], evidence)):
         action = (
             f"Check that a node which the pod may use has {place}. "
-            f"If none has, recreate volume {free[0].name} with the label of a real node."
+            f"If none has, recreate volume {free[0].name} with the label of a real node"
         )
         yield reading_step(action, kubectl("get", "nodes", "--show-labels"))
     if free:
-        action = f"Compare the claim's size, access modes and selector with volume {free[0].name}."
+        action = f"Compare the claim's size, access modes and selector with volume {free[0].name}"
         yield reading_step(
             action, kubectl("get", "pvc", claim.name, "-n", claim.namespace, "-o", "yaml")
         )
@@ -188,9 +188,7 @@ def _volume_steps(claim: PersistentVolumeClaim, evidence: Evidence) -> Iterator[
     for volume in evidence.snapshot.all(PersistentVolume).values():
         alone = len(_mismatches(claim, volume, evidence.snapshot)) == 1
         if alone and volume.status.phase == "Released":
-            action = (
-                f"If the pod may see the old data of volume {volume.name}, remove its claimRef."
-            )
+            action = f"If the pod may see the old data of volume {volume.name}, remove its claimRef"
             yield reading_step(action)
             break
     yield reading_step(create_volume(claim).action)

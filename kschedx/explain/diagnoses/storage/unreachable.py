@@ -77,7 +77,7 @@ class ClaimTiedToNode(ClaimDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         if self.node_exists:
-            action = "Read the claim's events to see why its volume has not been created."
+            action = "Read the claim's events to see why its volume has not been created"
             yield ManualStep(action, confirm=self.describe, approach=Approach.JOIN, changes=False)
 
 
@@ -157,15 +157,15 @@ class VolumeNodeGone(ClaimDiagnosis):
         if self._may_be_misnamed(evidence):
             yield ManualStep(
                 "If the name in its node affinity is wrong, "
-                f"recreate PersistentVolume {self.volume} and its claim with that of a real node.",
+                f"recreate PersistentVolume {self.volume} and its claim with that of a real node",
                 ("The volume's path must exist on that node.",),
                 confirm=kubectl("get", "nodes"),
                 approach=Approach.CORRECT,
             )
-            action = f"If {names} is a real machine, join it to the cluster under that name."
+            action = f"If {names} is a real machine, join it to the cluster under that name"
             yield ManualStep(action, approach=Approach.ADD_CAPACITY)
             return
-        yield ManualStep(f"If its disk still exists, bring {names} back under the same name.")
+        yield ManualStep(f"If its disk still exists, bring {names} back under the same name")
         yield start_empty(self.claim, evidence)
 
     def _may_be_misnamed(self, evidence: Evidence) -> bool:
@@ -268,14 +268,14 @@ class VolumeUnreachable(ClaimDiagnosis):
         if self.unlabelled and self.label != HOSTNAME:
             action = (
                 f"Check the storage driver's pod on {few_names(self.unlabelled)}. "
-                "It sets the label when it registers."
+                "It sets the label when it registers"
             )
             yield reading_step(action, kubectl("describe", "csinode", self.unlabelled[0]))
         elif not self._is_empty_zone(evidence):
             yield ManualStep(
                 (
                     "If its node affinity is wrong, "
-                    f"create PersistentVolume {self.volume} again for the same disk."
+                    f"create PersistentVolume {self.volume} again for the same disk"
                 ),
                 ("Set its reclaim policy to Retain first, or the data is lost.",),
                 confirm=kubectl("describe", "pv", self.volume),
@@ -331,7 +331,7 @@ class VolumeLabelConflict(Diagnosis):
         yield ManualStep(
             (
                 f"If the disk is {self.affinity}, "
-                f"remove that label from PersistentVolume {self.volume}."
+                f"remove that label from PersistentVolume {self.volume}"
             ),
             command=kubectl("label", "pv", self.volume, f"{self.label}-"),
             confirm=kubectl("describe", "pv", self.volume),
@@ -385,7 +385,7 @@ class VolumesApart(Diagnosis):
         yield ManualStep(
             (
                 f"Copy the data of {claims} to {agree(len(others), 'a new volume', 'new volumes')} "
-                f"{place}."
+                f"{place}"
             ),
             ("A StorageClass with WaitForFirstConsumer keeps the new volumes of a pod together.",),
             approach=Approach.JOIN,

@@ -150,21 +150,21 @@ class ClaimMissing(ClassDiagnosis):
         if self.quota:
             yield ManualStep(
                 f"Have an administrator raise ResourceQuota {self.quota}, "
-                "or delete a claim that is no longer needed.",
+                "or delete a claim that is no longer needed",
                 () if self.creator else (f"Then create the claim {self.name}.",),
                 confirm=kubectl("describe", "resourcequota", self.quota, "-n", pod.namespace),
             )
         elif self._is_ephemeral:
             action = (
                 f"{'Read' if lasted else 'If it lasts, read'} the pod's events. "
-                "A ResourceQuota may forbid the claim."
+                "A ResourceQuota may forbid the claim"
             )
             yield events_step(evidence, action)
         elif self.creator:
             note = "The claim is then created again, with an empty volume."
             yield recreate_step(evidence, note, verb="Delete" if lasted else "If it lasts, delete")
         elif not self.is_replayable(evidence.snapshot):
-            action = f"Create the claim {self.name} in namespace {pod.namespace}."
+            action = f"Create the claim {self.name} in namespace {pod.namespace}"
             yield ManualStep(action, approach=Approach.JOIN)
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
@@ -276,18 +276,18 @@ class ClaimTerminating(ClaimDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         volume = volume_of(self.claim, evidence.snapshot)
         if self.data_lost and volume is not None:
-            keep = f"To keep the data, set the reclaim policy of volume {volume.name} to Retain."
+            keep = f"To keep the data, set the reclaim policy of volume {volume.name} to Retain"
             end = agree(len(self.users), "ends", "end")
             runs = self.users and not self._all_finished(evidence)
             copy = (f"Or copy the data before {evidence.names(self.users)} {end}.",) if runs else ()
             patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
             yield ManualStep(keep, copy, kubectl("patch", "pv", volume.name, "-p", patch))
         approach = Approach.LOSE_DATA if self.data_lost else Approach.GIVE_UP
-        again = "" if is_from_template(self.claim, evidence) else " Then create the claim again."
+        again = "" if is_from_template(self.claim, evidence) else ". Then create the claim again"
         if self._all_finished(evidence):
             pods = f"{agree(len(self.users), 'pod', 'pods')} {evidence.names(self.users)}"
             yield ManualStep(
-                f"Delete the finished {pods}, so that the claim goes.{again}",
+                f"Delete the finished {pods}, so that the claim goes{again}",
                 ("The new claim starts with an empty volume.",),
                 "" if self.data_lost else delete_command(self.users),
                 deleted_pods=self.users,
@@ -297,10 +297,10 @@ class ClaimTerminating(ClaimDiagnosis):
             price = "That interrupts the workload, and the new claim starts with an empty volume."
             some = any(evidence.snapshot.all(Pod)[key].terminal for key in self.users)
             verb = "Delete" if some else "Stop"
-            action = f"{verb} {evidence.names(self.users)}, so that the deletion finishes.{again}"
+            action = f"{verb} {evidence.names(self.users)}, so that the deletion finishes{again}"
             yield ManualStep(action, (price,), approach=approach)
         else:
-            action = f"If the claim stays, find out what holds up its deletion.{again}"
+            action = f"If the claim stays, find out what holds up its deletion{again}"
             yield reading_step(action, self.describe)
 
     def _all_finished(self, evidence: Evidence) -> bool:
@@ -365,12 +365,12 @@ class ForeignClaim(ClaimDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
-            "Rename the pod or its volume, so that the claim gets another name.",
+            "Rename the pod or its volume, so that the claim gets another name",
             confirm=self.describe,
             approach=Approach.CORRECT,
         )
         yield ManualStep(
-            f"If nobody needs it, remove the existing claim {self.name}.",
+            f"If nobody needs it, remove the existing claim {self.name}",
             ("Its data may be lost.",),
             approach=Approach.LOSE_DATA,
         )
@@ -408,10 +408,10 @@ class VolumeLost(ClaimDiagnosis):
         yield from further_obstacle(evidence)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        action = f"If the disk still exists, create PersistentVolume {self.volume} for it again."
+        action = f"If the disk still exists, create PersistentVolume {self.volume} for it again"
         if self._exists(evidence):
             action = (
-                f"If PersistentVolume {self.volume} has this claim's data, correct its claimRef."
+                f"If PersistentVolume {self.volume} has this claim's data, correct its claimRef"
             )
         yield ManualStep(action, confirm=self.describe)
         yield start_empty(self.claim, evidence)
@@ -474,7 +474,7 @@ class ClaimNeedsScheduler(ClaimDiagnosis):
         node = evidence.cluster.nodes.get(name := evidence.pod.spec.node_name)
         host = node.labels.get(HOSTNAME, name) if node is not None else name
         give = f"Give {evidence.own_workload}"
-        action = f"{give} the nodeSelector {HOSTNAME}={host} instead of nodeName."
+        action = f"{give} the nodeSelector {HOSTNAME}={host} instead of nodeName"
         yield replace(edit_step(AddNodeSelector(HOSTNAME, host), evidence), action=action)
 
 

@@ -100,14 +100,14 @@ class HeldByDeadNode(WorkloadDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         yield ManualStep(
-            f"Bring {self.node} back: repair its machine, its network or its kubelet.",
+            f"Bring {self.node} back: repair its machine, its network or its kubelet",
             confirm=kubectl("describe", "node", self.node),
         )
         taint = f"{_OUT_OF_SERVICE}=nodeshutdown:NoExecute"
         yield ManualStep(
             (
                 f"If {self.node} stays down, switch its machine off. "
-                f"Then give it the taint {taint}, or delete the Node."
+                f"Then give it the taint {taint}, or delete the Node"
             ),
             (
                 "Kubernetes then removes its pods and detaches their volumes.",

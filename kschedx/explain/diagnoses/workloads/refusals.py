@@ -145,14 +145,14 @@ class NamespaceTerminating(Refused):
         yield "A deletion cannot be undone."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        action = "Let the deletion finish. Then create the namespace again, if you still need it."
+        action = "Let the deletion finish. Then create the namespace again, if you still need it"
         yield ManualStep(action, confirm=kubectl("describe", "namespace", self.name))
 
 
 class ObjectMissing(Refused):
     """Base class of the refusals of a template that names an object which does not exist."""
 
-    remedy = "Create {it}, or correct its name in the pod template."
+    remedy = "Create {it}, or correct its name in the pod template"
 
     def details(self, evidence: Evidence) -> Iterator[Sentence]:
         yield "The API server refuses every pod that names it."
@@ -187,7 +187,7 @@ class ResourcesInvalid(Refused):
 
     code = "resources-invalid"
     helps = "Set a limit that is at least the request. For GPUs and huge pages it must be equal."
-    remedy = "Set a limit in the pod template that suits the request."
+    remedy = "Set a limit in the pod template that suits the request"
 
     def details(self, evidence: Evidence) -> Iterator[Sentence]:
         if self.name:
@@ -199,7 +199,7 @@ class LimitRangeViolated(Refused):
 
     code = "limit-range-violated"
     helps = "Change the pods' resources, or the LimitRange."
-    remedy = "Change the pods' resources so that the LimitRange allows them."
+    remedy = "Change the pods' resources so that the LimitRange allows them"
 
 
 class WebhookFails(Refused):
@@ -221,7 +221,7 @@ class WebhookFails(Refused):
         yield ManualStep(
             (
                 f"Repair that webhook. Until then, let it skip namespace {evidence.pod.namespace}, "
-                "or set its failurePolicy to Ignore."
+                "or set its failurePolicy to Ignore"
             ),
             ("Pods that are created meanwhile bypass it.",),
             confirm=kubectl("describe", "service", name, "-n", namespace) if namespace else "",
@@ -234,7 +234,7 @@ class WebhookDenies(Refused):
     code = "webhook-denies"
     helps = "Make the pods meet the policy, or have them exempted."
     remedy = (
-        "Correct what {it} objects to. If its rule should not apply, have the workload exempted."
+        "Correct what {it} objects to. If its rule should not apply, have the workload exempted"
     )
 
 
@@ -266,13 +266,13 @@ class PodSecurityViolated(Refused):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         namespace, selector = evidence.pod.namespace, "--field-selector=reason=FailedCreate"
-        action = "Change what it objects to in the pod template."
+        action = "Change what it objects to in the pod template"
         confirm = kubectl("get", "events", "-n", namespace, selector) if _recorded(evidence) else ""
         yield ManualStep(action, confirm=confirm)
         yield ManualStep(
             (
                 "If the pods need their privileges, "
-                f"allow that level in the label {ENFORCE} of namespace {namespace}."
+                f"allow that level in the label {ENFORCE} of namespace {namespace}"
             ),
             approach=Approach.GIVE_UP,
         )
@@ -285,7 +285,7 @@ class NoSecurityPolicy(Refused):
     helps = (
         "Let the pods' ServiceAccount use a policy that allows them, or ask for fewer privileges."
     )
-    remedy = "Create {it} that allows the pods, and let their ServiceAccount use it."
+    remedy = "Create {it} that allows the pods, and let their ServiceAccount use it"
 
 
 class NoSecurityConstraint(NoSecurityPolicy):
@@ -294,7 +294,7 @@ class NoSecurityConstraint(NoSecurityPolicy):
     code = "no-security-constraint"
     remedy = (
         "Remove the fields that the message names, such as runAsUser, "
-        "or let the pods' ServiceAccount use constraints that allow them."
+        "or let the pods' ServiceAccount use constraints that allow them"
     )
 
 
@@ -303,7 +303,7 @@ class QuotaExceeded(Refused):
 
     code = "quota-exceeded"
     helps = "Raise the quota or free some of it, or set what it requires."
-    remedy = "Make {it} allow {them}, or lower what the namespace uses."
+    remedy = "Make {it} allow {them}, or lower what the namespace uses"
 
     def reason(self, evidence: Evidence) -> str:
         if _demands(evidence) and not isinstance(cause_of(evidence, self.code), QuotaRefusal):
@@ -312,7 +312,7 @@ class QuotaExceeded(Refused):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         (step,), replayed = super().manual_steps(evidence), cause_of(evidence, self.code)
-        action = "Set these requests or limits in every container, or add a LimitRange."
+        action = "Set these requests or limits in every container, or add a LimitRange"
         is_omission = (
             not replayed.need if isinstance(replayed, QuotaRefusal) else _demands(evidence)
         )
@@ -359,9 +359,9 @@ class CreationRefused(Refused):
         return None if _recorded(evidence) is None else cls("")
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        action, recorded = "Correct what the message names.", _recorded(evidence)
+        action, recorded = "Correct what the message names", _recorded(evidence)
         if recorded is not None and recorded.phrase(Meaning.DENIED) and "cannot" in recorded.text:
-            action = "Give its controller the permission that it lacks."
+            action = "Give its controller the permission that it lacks"
         is_whole = recorded is not None and recorded.is_whole
         yield ManualStep(
             action, confirm="" if is_whole else describe_command(subject_of(evidence).item)

@@ -72,8 +72,8 @@ def _read_more(evidence: Evidence) -> ManualStep:
     item = subject_of(evidence).item
     if unseen_pods(evidence) >= subject_of(evidence).state.missing > 0:
         command = kubectl("get", "pods", "-n", item.namespace, "-o", "json")
-        return reading_step("Add its pods to the input.", command)
-    return reading_step("Read its status and its events.", describe_command(item))
+        return reading_step("Add its pods to the input", command)
+    return reading_step("Read its status and its events", describe_command(item))
 
 
 def _is_old(pod: Pod, evidence: Evidence) -> bool:
@@ -147,7 +147,7 @@ class Suspended(WorkloadDiagnosis):
         item = subject_of(evidence).item
         if not isinstance(item, Workload | CronJob) or QUEUE_LABEL in item.metadata.labels:
             return
-        action = f"Resume {evidence.subject_name}, unless it was stopped on purpose."
+        action = f"Resume {evidence.subject_name}, unless it was stopped on purpose"
         if owner := item.metadata.controller:
             yield ManualStep(action, (f"Do that in {owner.kind} {owner.name}, which owns it.",))
         else:
@@ -240,7 +240,7 @@ class ControllerSilent(WorkloadDiagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         actor = evidence.actor(*self.needs(evidence))
-        action = f"If it lasts, check that {actor.name} runs, and read its log."
+        action = f"If it lasts, check that {actor.name} runs, and read its log"
         yield replace(check_step(actor), action=action)
 
 
@@ -274,7 +274,7 @@ class JobsPileUp(WorkloadDiagnosis):
         if subject_of(evidence).state.pending:
             jobs = agree(len(self.jobs), "the Job that waits", "the Jobs that wait")
             command = kubectl("delete", "job", *self.jobs, "-n", evidence.pod.namespace)
-            yield ManualStep(f"If you change the template, delete {jobs}.", command=command)
+            yield ManualStep(f"If you change the template, delete {jobs}", command=command)
 
 
 class PodsNotReady(WorkloadDiagnosis):
@@ -330,7 +330,7 @@ class PodsNotReady(WorkloadDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         start = "Find" if self._lasts(evidence) else "If it lasts, find"
         for pod, fault in islice(self._faults(evidence), 1):
-            action = f"{start} out why pod {pod.name} {fault.state}."
+            action = f"{start} out why pod {pod.name} {fault.state}"
             command = log_command(pod, fault.container)
             yield ManualStep(action, command=command, changes=False, always=True)
 
@@ -385,7 +385,7 @@ class PodNameTaken(WorkloadDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         other = evidence.snapshot.all(Pod)[self.pod]
         action = "does not go away" if other.terminating else "is there, and delete it if you can"
-        yield reading_step(f"Find out why pod {other.name} {action}.", describe_command(other))
+        yield reading_step(f"Find out why pod {other.name} {action}", describe_command(other))
 
 
 class RolloutHeld(WorkloadDiagnosis):
@@ -479,7 +479,7 @@ class WantsNoPods(WorkloadDiagnosis):
         if isinstance(item, OtherObject):
             yield _read_more(evidence)
         elif isinstance(item, Scalable) and not (state.remark or item.metadata.controller):
-            action = f"Scale {object_name(item)} up, unless it was stopped on purpose."
+            action = f"Scale {object_name(item)} up, unless it was stopped on purpose"
             target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
             yield ManualStep(action, command=kubectl("scale", *target, "--replicas=1"))
 
@@ -531,7 +531,7 @@ class NoPendingPod(WorkloadDiagnosis):
         )
         if key := next(may_use, ""):
             command = kschedx("why", key, options=[f"--node={node}"])
-            yield reading_step(f"See why {key} does not get this node.", command)
+            yield reading_step(f"See why {key} does not get this node", command)
         if node and isinstance(item, Node | PodDisruptionBudget) and not evidence.snapshot.unknown:
             command = kschedx("simulate-drain", node, options=["--ignore-daemonsets"])
-            yield reading_step(f"See what a drain of {node} would do.", command)
+            yield reading_step(f"See what a drain of {node} would do", command)

@@ -18,7 +18,7 @@ from kschedx.simulate.scenarios.drain.operators.reaction import first_down
 from kschedx.simulate.scenarios.drain.report import DrainRun
 
 _START_ANYWAY: Final = ManualStep(
-    "Start anyway, and give the operator a few minutes. Read its log if the pod stays.",
+    "Start anyway, and give the operator a few minutes. Read its log if the pod stays",
     changes=False,
 )
 
@@ -58,7 +58,7 @@ def _first_steps(simulated: SimulatedMaintenance, *, has_fix: bool) -> Iterator[
 
 def _repair(live: LivePod) -> ManualStep:
     """Return the advice for a pod that has kept a budget at zero since before the drain."""
-    action = f"Get pod {live.key} {'replaced' if live.terminating else 'Ready'} first."
+    action = f"Get pod {live.key} {'replaced' if live.terminating else 'Ready'} first"
     if live.node and not live.terminating:
         command = kubectl("describe", "pod", live.pod.name, "-n", live.pod.namespace)
         return ManualStep(action, confirm=command)
@@ -81,25 +81,25 @@ def _steps_for_tied_pod(
     owner = simulated.operators.managed_of(down) or simulated.world.store.workload_of(down)
     if replacement is not None and replacement.comes_back is NodeReturn.NEW_NAME:
         yield ManualStep(
-            "Upgrade the nodes in place, so that they keep their names and disks.",
+            "Upgrade the nodes in place, so that they keep their names and disks",
             (f"Pods of {owner} are tied to their nodes, and cannot start on new ones.",),
         )
         yield ManualStep(
-            f"Or add the new nodes first, and move the data of {owner} to them.",
+            f"Or add the new nodes first, and move the data of {owner} to them",
             ("Then remove its pods from the old nodes, one node at a time.",),
         )
     elif claims and blocked.node == node:
         yield ManualStep(
             (
                 f"If several pods of {owner} may be down at once, "
-                f"delete those on {node} while the drain waits."
+                f"delete those on {node} while the drain waits"
             ),
             (f"That bypasses the budget. They can start again when {node} is uncordoned.",),
         )
         yield ManualStep(
             (
                 f"If other replicas have its data, delete {agree(len(claims), 'claim', 'claims')} "
-                f"{few_names(claims)} and pod {down.key} while the drain waits."
+                f"{few_names(claims)} and pod {down.key} while the drain waits"
             ),
             (
                 "The pod then starts with an empty volume, if another node can provide one.",
@@ -114,7 +114,7 @@ def _steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualSte
             managed = simulated.operators.writer_of(key)
             if managed and managed.rules.advice and simulated.never_allows(key, blocked.pod):
                 reverts = f"{managed.rules.operator} reverts changes to the budget itself."
-                yield ManualStep(f"In {managed}, {managed.rules.advice}.", (reverts,))
+                yield ManualStep(f"In {managed}, {managed.rules.advice}", (reverts,))
             obstacle = simulated.operators.obstacle(key, blocked.pod)
             down = (
                 obstacle.waits_for if obstacle else first_down(covered_pods(simulated.world, key))
@@ -125,12 +125,12 @@ def _steps(simulated: SimulatedMaintenance, run: DrainRun) -> Iterator[ManualSte
         yield ManualStep(
             (
                 "Copy the data off each node before it is replaced, "
-                "or make sure that other replicas have it."
+                "or make sure that other replicas have it"
             ),
             ("Then delete the claim and its pod, so that the pod starts with an empty volume.",),
         )
     if simulated.maintenance.replacement and any(node.out_of_time for node in simulated.drained):
         yield ManualStep(
             "Raise the drain timeout of the node pool, "
-            "or drain such nodes with kubectl before the upgrade."
+            "or drain such nodes with kubectl before the upgrade"
         )

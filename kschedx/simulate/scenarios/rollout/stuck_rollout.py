@@ -220,10 +220,10 @@ def steps_for_stuck_pod(stuck: StuckRollout) -> Iterator[ManualStep]:
         them = agree(len(dead), "it from the cluster if it is", "them from the cluster if they are")
         notes = ["Until then, a higher maxUnavailable lets the rollout reach the other nodes."]
         skips = stuck.item.one_per_node and stuck.item.has_simple_rollout
-        action = f"Repair {few_names(dead)}, or delete {them} gone for good."
+        action = f"Repair {few_names(dead)}, or delete {them} gone for good"
         yield ManualStep(action, tuple(notes if skips else ()))
     elif failing := _failing_pods(stuck):
-        action = f"Find out why {failing[0].pod.name} is not Ready."
+        action = f"Find out why {failing[0].pod.name} is not Ready"
         yield reading_step(action, kschedx("why", failing[0].key))
     elif (found := stuck.pending) is not None:
         advice = (*found.manual_steps, *found.diagnosis.last_steps(found.evidence, ()))

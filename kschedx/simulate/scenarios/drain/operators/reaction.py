@@ -26,7 +26,7 @@ class Obstacle(Record):
     may_end: str = ""
     """A sentence on how it may end for a reason that no snapshot shows; empty if it cannot."""
     advice: str = ""
-    """A sentence on what to do about it, which a replay cannot test."""
+    """What to do about it, without the full stop. A replay cannot test it."""
     deselects: bool = False
     """Whether the budget no longer selects the pod once the obstacle ends."""
 
@@ -136,7 +136,7 @@ class SwitchoverReaction(Reaction):
                 f"keeps the primary, which {operator} has not moved",
                 f"It acts only when a node is cordoned, and {blocked.node} was cordoned before.",
                 may_end="It may still be at work, if that was a moment ago.",
-                advice=f"Uncordon {blocked.node} before the drain, so that {operator} tries again.",
+                advice=f"Uncordon {blocked.node} before the drain, so that {operator} tries again",
                 deselects=True,
             )
         if self._instances == 1:
@@ -155,7 +155,7 @@ class SwitchoverReaction(Reaction):
                 f"All replicas of {self.resource} are on cordoned nodes too.",
                 advice=(
                     f"Once the replica {ready[0].key} and its volume fit a node that is not "
-                    "cordoned, delete it so that it moves there."
+                    "cordoned, delete it so that it moves there"
                 ),
             )
         if waits and any(live.node == blocked.node for live in ready):
@@ -277,7 +277,7 @@ class HealthReaction(Reaction):
                 may_end=f"{operator} may not have updated the budget yet.",
                 advice=(
                     "Look at the budget again in a moment. "
-                    f"If it is the same, check whether {self.resource} defines it."
+                    f"If it is the same, check whether {self.resource} defines it"
                 ),
             )
         if self._unhealthy:
@@ -287,7 +287,7 @@ class HealthReaction(Reaction):
                 cause,
                 f"All pods of {self.resource} are Ready, but {why}.",
                 may_end=f"{operator} allows an eviction again once the cluster is {healthy}.",
-                advice=f"Wait until {self.resource} is {healthy}, or find out why it is not.",
+                advice=f"Wait until {self.resource} is {healthy}, or find out why it is not",
             )
         down = first_down(self.pods())
         waits = f"{operator} allows no eviction while a pod of {self.resource} is down."
@@ -316,7 +316,7 @@ class FreezeReaction(Reaction):
             may_end="The pod can leave once that label is removed.",
             advice=(
                 f"Wait until the pods of {self.resource} lose the label {label}. "
-                "If it was set by hand, remove it when the work is done."
+                "If it was set by hand, remove it when the work is done"
             ),
             deselects=True,
         )
@@ -420,7 +420,7 @@ class DomainReaction(Reaction):
                 "waits until the data has healed",
                 f"{operator} still blocks this failure domain after an earlier disruption.",
                 may_end=f"{operator} lifts the budget once the data has healed.",
-                advice=f"Wait until the data of {self.resource} has healed.",
+                advice=f"Wait until the data of {self.resource} has healed",
             )
         if awaited is None or not self._blocking:
             return None
