@@ -152,15 +152,15 @@ def as_sentence(clause: str) -> str:
     return f"{capitalized(clause)}{'' if clause.endswith(('.', '?')) else '.'}"
 
 
+def end_sentence(text: str) -> str:
+    """Like `begin_sentence`, for a text that may have its end already, as a quoted message has."""
+    return text if not text or text.endswith((".", "?", '."')) else begin_sentence(text)
+
+
 def begin_sentence(clause: str) -> str:
     """Like `as_sentence`, but for a clause that may begin with a name, which keeps its case."""
     is_prose = clause.partition(" ")[0] in _FIRST_WORDS
     return as_sentence(clause) if is_prose else f"{clause}."
-
-
-def end_sentence(text: str) -> str:
-    """Like `begin_sentence`, for a text that may have its end already, as a quoted message has."""
-    return text if not text or text.endswith((".", "?", '."')) else begin_sentence(text)
 
 
 def after_outcome(cause: str) -> str:

@@ -1,7 +1,7 @@
 """The report of `kschedx preempt`, with the dry run of preemption on each node."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final, Self
+from typing import Final
 
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record
@@ -17,18 +17,18 @@ from kschedx.api.words import (
 from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.references import PodReference, seconds_between
-from kschedx.engine.attempt import Attempt, Candidate, Preemption
+from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.traces import NodeTrace
 from kschedx.explain.diagnoses.scheduler.undecided import quoted_error
-from kschedx.explain.forecasts.what_if import Victim, victims_of
 from kschedx.explain.kueue.explanation import AdmissionExplanation, QuotaHolder
 from kschedx.explain.rejections.blockers import ReportedCause, causes_of, unchecked_causes
 from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.explain.reported.placement import Nomination
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.fix import Fix, Fixes, fix_by_number
+from kschedx.reports.candidates import RankedCandidate, Shortlist, may_nominate
 from kschedx.reports.report import PodReport, not_replayed
 from kschedx.reports.victims import EvictedPod, HigherPriority
 
@@ -38,56 +38,6 @@ _EVICTS_ALL_FIRST: Final = (
     "The scheduler tries a node without all pods of lower priority, and the affinity then fails."
 )
 _MAX_GROUPS: Final = 6
-_PRIORITY_OFFSET: Final = 2**31
-"""The offset that the scheduler adds to each victim's priority before summing the priorities.
-
-With it, every additional victim raises the sum, even one with a negative priority.
-"""
-
-
-class RankedCandidate(Record):
-    """A node where the pod would fit after evictions."""
-
-    node: str
-    chosen: bool
-    """Whether this node is the best candidate, or ties with the best."""
-    victims: tuple[Victim, ...]
-    """The pods that would be evicted, the most important first."""
-    spared: tuple[PodReference, ...]
-    """The pods of lower priority on this node that would not have to be evicted."""
-    equals: tuple[PodReference, ...]
-    """Pods that are as important as one of the victims, but were not chosen for eviction.
-
-    The real scheduler may evict one of them instead of that victim.
-    """
-    violations: int
-    """Number of evictions that violate a disruption budget."""
-    highest_priority: int
-    """The highest priority among the victims."""
-    priority_sum: int
-    """The sum of the victims' priorities. As in the scheduler, 2**31 is added to each."""
-    started: str
-    """The earliest start time among the victims with the highest priority; empty if unknown."""
-    rank: Hidden[tuple[float, ...]]
-    """The scheduler's values for this node, in the order of its criteria. Higher is better."""
-
-    @classmethod
-    def of(cls, candidate: Candidate, *, chosen: bool) -> Self:
-        victims = candidate.victims
-        highest = max((victim.priority for victim in victims), default=0)
-        starts = [v.pod.status.start_time for v in victims if v.priority == highest]
-        return cls(
-            node=candidate.node,
-            chosen=chosen,
-            victims=victims_of(candidate),
-            spared=tuple(PodReference.of(pod.pod) for pod in candidate.spared),
-            equals=tuple(PodReference.of(pod.pod) for pod in candidate.equivalent_pods),
-            violations=candidate.violations,
-            highest_priority=highest,
-            priority_sum=sum(victim.priority + _PRIORITY_OFFSET for victim in victims),
-            started=min((start for start in starts if start), default=""),
-            rank=candidate.rank,
-        )
 
 
 class RejectedNodes(Record):
@@ -105,20 +55,6 @@ class RejectedNodes(Record):
         """The causes as text, such as "needs 3 cpu, 1 of 1 free on n1"."""
         causes = "; ".join(cause.message for cause in self.causes)
         return f"{causes} on {self.nodes[0]}" if len(self.nodes) > 1 else causes
-
-
-class Shortlist(Record):
-    """The limit on how many candidate nodes the real scheduler compares for preemption.
-
-    It stops searching once it has found that many.
-    """
-
-    size: int
-    """Number of candidates after which the scheduler stops searching."""
-    potential: int
-    """Number of nodes on which the scheduler could try preemption."""
-    may_nominate: NodeNames
-    """The nodes that may be nominated, depending on where the scheduler starts its search."""
 
 
 class PreemptReport(PodReport, kw_only=True):
@@ -568,29 +504,6 @@ def preempt_report(
         budgets_read=budgets_read,
         undecided_by=dry_run.undecided_by,
     )
-
-
-def may_nominate(
-    potential: Sequence[str], ranked: Sequence[RankedCandidate], size: int
-) -> tuple[str, ...]:
-    """Return the nodes that the scheduler may nominate, depending on where its search starts.
-
-    The scheduler starts at a random node in `potential` and collects `size` candidates. If all of
-    them violate a disruption budget, it continues until it finds one that does not. It then
-    nominates the best candidate collected.
-    """
-    by_node = {candidate.node: candidate for candidate in ranked}
-    ring = [by_node[name] for name in potential if name in by_node]
-    best: set[str] = set()
-    for start in range(len(ring)):
-        run: list[RankedCandidate] = []
-        for candidate in (*ring[start:], *ring[:start]):
-            run.append(candidate)
-            if len(run) >= size and any(not one.violations for one in run):
-                break
-        top = max(candidate.rank for candidate in run)
-        best.update(candidate.node for candidate in run if candidate.rank == top)
-    return tuple(sorted(best))
 
 
 def _group_by_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:

@@ -40,13 +40,13 @@ class Lead(Record):
     sentences: Hidden[tuple[Sentence, ...]] = ()
     """Its part of the story. Without any, only --details shows the lead."""
     in_headline: Hidden[bool] = False
+    key: Hidden[str] = ""
+    """The subject as "namespace/name", if it is a pod or can own pods."""
     wanted: Hidden[str] = ""
     """The clause that stands for the diagnosis in the headline, such as "it needs a new node"."""
     outlook: Hidden[str] = ""
     """A sentence on waiting, which replaces the diagnosis's."""
     steps: Hidden[tuple[ManualStep, ...]] = ()
-    key: Hidden[str] = ""
-    """The subject as "namespace/name", if it is a pod or can own pods."""
 
     @property
     def statement(self) -> Statement:

@@ -6,7 +6,8 @@ from kschedx.api.words import format_count, join_names
 from kschedx.render.html.fixes import fixes_section
 from kschedx.render.html.markup import Markup, tag
 from kschedx.render.html.page import bullets, page, paragraphs, remainder, section, table
-from kschedx.reports.preempt import COMPARISON, CRITERIA, PreemptReport, RankedCandidate
+from kschedx.reports.candidates import RankedCandidate
+from kschedx.reports.preempt import COMPARISON, CRITERIA, PreemptReport
 
 _MAX_CANDIDATES: Final = 200
 _MAX_VICTIMS: Final = 50
