@@ -100,7 +100,7 @@ def simulate_drain(
         outcome is DrainOutcome.BY_FORCE
         and (ended := without_force(simulated, on_progress)).blocked
     ):
-        stuck, until_force = ended, DrainTeller(ended, describe(ended))
+        stuck = until_force = ended
     blocks = outcome.finding or until_force is not None
     further = with_needed_options(stuck) if blocks else stuck
     blocking = blocking_pods(further, on_progress) if blocks else {}

@@ -35,7 +35,7 @@ from kschedx.snapshot.kinds import APPLIED, OPERATED, ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 if TYPE_CHECKING:
-    from kschedx.gate.operated import ResourceChange
+    from kschedx.gate.resource_change import ResourceChange
 
 MUST_BE_RENDERED: Final = "the manifests must be rendered first"
 _OUTLIVE_DELETION: Final = (Namespace, Node, PersistentVolume)
@@ -140,7 +140,7 @@ class Delivery(Record, dict=True):
         notes = (*self.manifests.written.warnings, *base.warnings, *self._new_namespaces())
         if not self.resources:
             return notes
-        from kschedx.gate.operated import limits
+        from kschedx.gate.resource_change import limits
 
         return (*notes, *limits(self.resources, failing))
 

@@ -23,7 +23,7 @@ from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 if TYPE_CHECKING:
-    from kschedx.gate.operated import ResourceChange
+    from kschedx.gate.resource_change import ResourceChange
 
 _NO_HOOKS: Final = HookRules(replace(UNKNOWN, hooks=()))
 

@@ -8,30 +8,28 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import count, islice
 from typing import Any, Final
 
 from kschedx.api.kueue import QUEUE_LABEL
-from kschedx.api.meta import Object, ObjectMeta, OwnerReference
+from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import Record, field, replace
-from kschedx.api.validation import InvalidField
-from kschedx.api.words import few_names, join_names
+from kschedx.api.record import replace
 from kschedx.api.workloads.named_pod import NamedPod
 from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.operated.additions import overriding_fields, unknown_additions
-from kschedx.cluster.operated.places import Place, ResourceField
+from kschedx.cluster.operated.places import Place
 from kschedx.cluster.operated.pod_requests import invalid_fields, refused_request
 from kschedx.cluster.operated.pod_sets import PodSet
 from kschedx.cluster.operated.run_pods import STAGES, Stage, overcommitted_machine
 from kschedx.cluster.ownership import Owner, controllers
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.operators import NO_SCALE_DOWN, REPLICAS, SPREAD, Scalar
+from kschedx.ecosystem.operators import NO_SCALE_DOWN, SPREAD, Scalar
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.fixes.owners import Operated, operators_of_pod
-from kschedx.gate.findings import Change, Checked, Suspect
+from kschedx.gate.findings import Change
 from kschedx.gate.pod_set_change import (
     changed_fields,
     changed_template,
@@ -46,9 +44,9 @@ from kschedx.gate.pod_sets import (
     whole_of,
     without_pods,
 )
+from kschedx.gate.resource_change import PlannedStage, ResourceChange
 from kschedx.gate.targets import CHANGED, NEW, SAME, SCALED, CheckTarget
-from kschedx.simulate.controllers.facts import Basis
-from kschedx.simulate.named_pods import MAX_SET_SIZE, basis_of, named_pods, replacement_for
+from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods, replacement_for
 from kschedx.snapshot.admission.apply import Applier
 from kschedx.snapshot.custom_resources import CustomResource, shape_of
 from kschedx.snapshot.files.manifests import Manifests
@@ -58,158 +56,8 @@ from kschedx.snapshot.snapshot import Snapshot, key_of
 _Sets = Mapping[str, PodSet]
 """Sets of pods by their prefix."""
 
-_NO_CONTROLLER: Final = "the way in which its operator replaces running pods is not modelled"
 MAX_STAGES: Final = 30
 """Maximum number of different pods that are checked for one run. Each takes a simulation."""
-
-
-class ResourceChange(Record):
-    """What the manifests change about one custom resource, together with its parts."""
-
-    written: tuple[CustomResource, ...]
-    """The resource and its parts, as far as the manifests have them. Findings name the first."""
-    target: CheckTarget | None = None
-    """The resource's pods as a workload; None if it has none, or they cannot be derived."""
-    sets: Mapping[str, PodSet] = field(default_factory=dict)
-    """The set of each pod that is new or changes, by the pod's name."""
-    sizes: Mapping[str, int] = field(default_factory=dict)
-    """The number of pods of each role, if `target` lacks the running pods that stay."""
-    unsimulated: Mapping[str, int] = field(default_factory=dict)
-    """The number of new pods beyond `MAX_SET_SIZE`, by the prefix of their set."""
-    triggers: tuple[ResourceField, ...] = ()
-    """The fields that start a rollout."""
-    deleted: tuple[Object, ...] = ()
-    """The pods and workloads that the operator removes before it creates any pod."""
-    other_pods: tuple[str, ...] = ()
-    """The keys of its pods that stay and are no part of `target`, such as those of its Jobs."""
-    removed: tuple[str, ...] = ()
-    """The names of the pods of whole sets that go. They stay in the simulation."""
-    adds_pods: bool = False
-    """Whether pods are added without their volume claims."""
-    unchecked: str = ""
-    """The reason why the change is not checked, or only partly."""
-    stages: tuple[PlannedStage, ...] = ()
-    """The pods of a run such as a Workflow. They are checked apart from `target`, which is None."""
-    suspension: str = ""
-    """The field that stops some or all pods for now, such as "spec.suspend: true"."""
-    without_target: Change = SAME
-    refused: InvalidField | None = None
-    """The field that the operator's webhook refuses."""
-
-    @property
-    def is_new(self) -> bool:
-        return bool(self.stages) or (self.target is not None and self.target.change == NEW)
-
-    @property
-    def is_rolled_by_source(self) -> bool:
-        """Whether an operator that was never compared replaces the pods."""
-        item = self.target.item if self.target and self.target.change == CHANGED else None
-        return isinstance(item, NamedPods) and basis_of(item) is Basis.SOURCE
-
-    @property
-    def shown(self) -> ObjectName:
-        return ObjectName.of(self.written[0])
-
-    @property
-    def unchecked_headline(self) -> str:
-        """A clause that says how much of the change `unchecked` is about."""
-        if self.unchecked == _NO_CONTROLLER:
-            return f"the rollout of {self.shown} is not checked"
-        return f"{self.shown} is {'only partly' if self.stages or self.target else 'not'} checked"
-
-    def peers(self, fine: Collection[str]) -> tuple[int, str]:
-        """Return the number of pods in the roles that are not all `fine`, and a noun for them."""
-        roles = sorted({pod_set.role for name, pod_set in self.sets.items() if name not in fine})
-        roles = roles or sorted(self.sizes)
-        noun = f"{join_names(roles)} pod" if len(roles) < len(self.sizes) else "pod"
-        return sum(self.sizes[role] for role in roles), noun
-
-    def unsimulated_like(self, names: Iterable[str]) -> int:
-        """Return how many further pods the sets of these pods have, which were not simulated."""
-        prefixes = {self.sets[name].prefix for name in names if name in self.sets}
-        return sum(self.unsimulated.get(prefix, 0) for prefix in prefixes)
-
-    def checked(self, manifests: Manifests) -> Iterator[Checked]:
-        """Yield the written resources that have a verdict, but no workload of their own."""
-        change = self.target.change if self.target else NEW if self.stages else self.without_target
-        for item in (
-            self.written[self.target is not None :] if self.stages or not self.unchecked else ()
-        ):
-            yield Checked(ObjectName.of(item), manifests.source(item), change)
-
-    def translate(self, suspects: Iterable[Suspect], waiting: Iterable[str]) -> tuple[Suspect, ...]:
-        """Return the resource's fields for the fields of a pod.
-
-        `waiting` names pods without a node.
-        """
-        blamed = [self.sets[name] for name in waiting if name in self.sets] or self.sets.values()
-        sets = {id(pods): pods for pods in blamed}.values()
-        fields = (
-            translated
-            for pods in sets
-            for each in suspects
-            for translated in _translated(each, pods)
-        )
-        return (*fields, *map(_as_suspect, self.triggers))
-
-
-def _translated(suspect: Suspect, pods: PodSet) -> Iterable[Suspect]:
-    if suspect.in_pod:
-        return map(_as_suspect, pods.translate(suspect.path))
-    return map(_as_suspect, pods.fields(REPLICAS)) if suspect.path[-1] == REPLICAS else (suspect,)
-
-
-def _as_suspect(resource_field: ResourceField) -> Suspect:
-    steps = (
-        step for step in resource_field.path if not (isinstance(step, str) and step.isdecimal())
-    )
-    return Suspect(("spec", *steps), object=ObjectName.of(resource_field.resource))
-
-
-class PlannedStage(Record):
-    """A stage of a run, with its pods as a workload."""
-
-    stage: Stage
-    change: ResourceChange
-    best_case: ResourceChange | None
-
-
-def limits(changes: Sequence[ResourceChange], failing: Collection[ObjectName]) -> Iterator[str]:
-    """Yield notes on how rollouts are known, and on what the verdicts that pass do not cover."""
-    if read := [str(change.shown) for change in changes if change.is_rolled_by_source]:
-        yield f"the rollout of {join_names(read)} is known only from the operator's source"
-    for resource_change in (change for change in changes if change.removed):
-        yield (
-            f"the removal of {few_names(resource_change.removed)} from "
-            f"{resource_change.shown} is not simulated"
-        )
-    changes = [change for change in changes if change.shown not in failing]
-    for resource_change in (change for change in changes if change.suspension):
-        yield (
-            f"{resource_change.shown} has {resource_change.suspension}, "
-            "and the pods that this stops are not checked"
-        )
-    new = [change for change in changes if change.is_new]
-    if new:
-        names = join_names([str(change.shown) for change in new])
-        yield f"for {names}, volumes and whatever the operator adds to the pods are not checked"
-    left_out: dict[str, list[str]] = {}
-    for resource_change in new:
-        left_out.setdefault(Place(resource_change.written[0]).rules.left_out, []).append(
-            str(resource_change.shown)
-        )
-    for what, owners in left_out.items():
-        yield from [f"also not checked for {join_names(owners)}: {what}"] if what else ()
-    if more := [str(change.shown) for change in changes if change.adds_pods and change not in new]:
-        yield f"the volumes of the added pods of {join_names(more)} are not checked"
-    same = [
-        str(change.shown) for change in changes if change.target and change.target.change == SAME
-    ]
-    if same:
-        yield (
-            f"for {join_names(same)}, "
-            "only images and the fields that affect scheduling are compared"
-        )
 
 
 def resource_changes(manifests: Manifests, applier: Applier) -> tuple[ResourceChange, ...]:
@@ -278,7 +126,7 @@ class _Planner:
             return replace(change, refused=refused, without_target=CHANGED if old else NEW)
         paused = pause and f"{pause}, so the change is not rolled out"
         if reason := paused or _why_unknown(written, sets, was, has_pods=bool(pods)):
-            return change if unchanged else replace(change, unchecked=reason)
+            return change if unchanged else replace(change, gap=reason)
         exists = all(self._cluster.get(type(item), key_of(item)) for item in written)
         suspension = next(filter(None, (pod_set.suspension for pod_set in sets)), "")
         kind: Change = CHANGED if suspension and not unchanged else SAME
@@ -286,7 +134,7 @@ class _Planner:
             change, suspension=suspension, without_target=kind if exists or pods else NEW
         )
         if not (unchanged and exists):
-            change = replace(change, unchecked=_why_partly(sets, was, pods))
+            change = replace(change, gap=_why_partly(sets, was, pods))
         if before is None:
             if unchanged and exists:
                 return change
@@ -317,7 +165,7 @@ class _Planner:
     ) -> ResourceChange:
         """Plan each stage of a run whose pods differ from those of the stages before it."""
         if pods and item.kind != "CronWorkflow":
-            return replace(change, unchecked="a run with this name has already started")
+            return replace(change, gap="a run with this name has already started")
         if item.value("suspend"):
             return change
         parts = list(STAGES[item.group, item.kind](item))
@@ -330,7 +178,7 @@ class _Planner:
         first = islice(different.values(), MAX_STAGES)
         stages = tuple(self._planned(change, empty, first_stage) for first_stage in first)
         more = f" (and {len(left_out) - 1} more)" if left_out[1:] else ""
-        return replace(change, stages=stages, unchecked="".join(left_out[:1]) + more)
+        return replace(change, stages=stages, gap="".join(left_out[:1]) + more)
 
     def _planned(self, change: ResourceChange, empty: NamedPods, stage: Stage) -> PlannedStage:
         def planned(pods: PodSet) -> ResourceChange:
@@ -357,7 +205,7 @@ class _Planner:
             for pod in before.pods
         ):
             return replace(
-                change, unchecked="its node pools were not read, and they may override the change"
+                change, gap="its node pools were not read, and they may override the change"
             )
         return self._with_rollout(change, before, was, [pods])
 
@@ -386,7 +234,7 @@ class _Planner:
             pod_set for pod_set in was.values() if pod_set.replicas and pod_set.prefix not in kept
         ]
         if removed and not kept:
-            return replace(change, unchecked="the removal of all its pods is not simulated")
+            return replace(change, gap="the removal of all its pods is not simulated")
         staying = {
             pod.name for pod_set in sets if pod_set.replicas for pod in _members(before, pod_set)
         }
@@ -473,8 +321,7 @@ class _Planner:
             templates = [PodTemplate(metadata=pod.metadata, spec=pod.spec) for pod in members]
             if any(changed_template(each, old, pod_set) != each for each in templates):
                 gone = (item for pod in members for item in (pod, *controllers(pod, self._cluster)))
-                reason = change.unchecked or _NO_CONTROLLER
-                change = replace(change, deleted=(*change.deleted, *gone), unchecked=reason)
+                change = replace(change, deleted=(*change.deleted, *gone))
                 members = []
             elif nodes is None and old is not None and pod_set.replicas <= old.replicas and members:
                 continue
@@ -516,11 +363,11 @@ class _Planner:
             reason = (
                 f"a placement rule selects the label {label}, which its operator may or may not set"
             )
-            change = replace(change, unchecked=reason)
+            change = replace(change, gap=reason)
         if number > MAX_SET_SIZE:
             change = replace(
                 change,
-                unchecked=f"only {MAX_SET_SIZE:,} of its new pods were simulated",
+                gap=f"only {MAX_SET_SIZE:,} of its new pods were simulated",
                 unsimulated={**change.unsimulated, pods.prefix: number - MAX_SET_SIZE},
             )
         api_version = BY_TYPE[type(resource)].api_version

@@ -6,7 +6,7 @@ from kschedx.api.record import replace
 from kschedx.api.words import as_sentence
 from kschedx.gate.findings import Finding
 from kschedx.gate.hooks import check_alone
-from kschedx.gate.operated import PlannedStage, ResourceChange
+from kschedx.gate.resource_change import PlannedStage, ResourceChange
 from kschedx.gate.rules.not_checked import NotChecked
 from kschedx.gate.rules.rule import CheckContext
 from kschedx.gate.rules.table import is_error

@@ -4,16 +4,23 @@ Upstream: pkg/kubelet/lifecycle/predicate.go (v1.35.4), generalFilter.
 Differences: no node pressure, no device and topology managers, no preemption for critical pods.
 """
 
+from typing import Final
+
 from kschedx.api.node import NO_EXECUTE
+from kschedx.api.pod import FAILED, SUCCEEDED
 from kschedx.api.quantity import show_each
 from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.explain.needs import Need, NeedKind
 from kschedx.simulate.controllers.persistent_volumes import provisioners_of
-from kschedx.simulate.events import ATTACHED, GONE, STARTED, STOPPED
+from kschedx.simulate.events import ARRIVES, ATTACHED, GONE, STARTED, STOPPED
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.unready_pods import Recovery
 from kschedx.simulate.world import World
+
+MAX_FREED_SLOTS: Final = 32
+"""Maximum number of entries in `World.freed`."""
 
 
 def admission_failure(live: LivePod, node: NodeView) -> tuple[str, str] | None:
@@ -50,9 +57,24 @@ def admit(world: World, live: LivePod) -> None:
     """Run kubelet admission for a pod that was just bound, and start or reject the pod."""
     refused = admission_failure(live, world.cluster.nodes[live.node])
     if refused is not None:
-        world.reject_on_kubelet(live, *refused)
+        _reject(world, live, *refused)
     else:
         start(world, live)
+
+
+def _reject(world: World, live: LivePod, reason: str, sentence: str) -> None:
+    """Mark a pod as Failed because its kubelet does not admit it."""
+    if live.owner is not None:
+        world.kubelet_rejections[live.owner, live.node, world.now] += 1
+    world.record("refused", live, sentence=sentence)
+    world.set_terminal_phase(live, FAILED, reason)
+
+
+def stays_unready(world: World, live: LivePod) -> bool:
+    """Whether a pod of the snapshot is assumed not to become Ready by itself."""
+    unready = world.initial.unready
+    is_hoped_for = world.recovery is Recovery.FULL and live.key in unready.young
+    return live.key in unready.failing and not is_hoped_for
 
 
 def start(world: World, live: LivePod) -> None:
@@ -86,6 +108,23 @@ def _obstacle(world: World, live: LivePod) -> tuple[NeedKind, str] | None:
     return None
 
 
+def _stop(world: World, live: LivePod) -> None:
+    """Mark a deleted pod as stopped, and plan the removal of its object."""
+    world.record("stopped", live)
+    world.event_queue.add(world.now + world.timing.gone_seconds, GONE, live.key, live.uid)
+    world.set_terminal_phase(live, SUCCEEDED)
+    if world.store.workload_of(live) in world.watched and len(world.freed) < MAX_FREED_SLOTS:
+        world.freed.append((live, world.cluster))
+    arriving = world.arrivals.pop(live.key, None)
+    if arriving is None:
+        return
+    # It is created before the scheduler tries the waiting pods, or just after.
+    if world.queue.has_work and world.choose(2) == 1:
+        world.event_queue.add(world.now, ARRIVES, arriving)
+    else:
+        world.create_bare_pod(arriving)
+
+
 def handle_event(world: World, code: str, key: str, uid: str) -> None:
     """Handle a due kubelet event by starting, stopping or removing the pod."""
     live = world.store.pods.get(key)
@@ -96,6 +135,6 @@ def handle_event(world: World, code: str, key: str, uid: str) -> None:
     elif code == STARTED and live.active and not live.ready:
         world.make_ready(live)
     elif code == STOPPED and not live.terminal:
-        world.stop(live)
+        _stop(world, live)
     elif code == GONE:
         world.remove(key)

@@ -134,7 +134,7 @@ class Simulation:
                 world.event_queue.add(timing.gone_seconds, GONE, live.key, live.uid)
             else:
                 world.event_queue.add(timing.stop(live.pod), STOPPED, live.key, live.uid)
-        elif live.active and not world.stays_unready(live):
+        elif live.active and not kubelet.stays_unready(world, live):
             kubelet.start(world, live)
 
     def evict_by_taints(self) -> None:

@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Any, ClassVar, Final
+from typing import Any, Final
 
 from kschedx.api.devices import ResourceClaimTemplate
 from kschedx.api.meta import Object
-from kschedx.api.pod import FAILED, SUCCEEDED, Pod, PodCondition
-from kschedx.api.record import Record, cached_property, replace
+from kschedx.api.pod import Pod, PodCondition
+from kschedx.api.record import cached_property, replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.attachments import holds_volumes
@@ -41,9 +41,7 @@ from kschedx.simulate.controllers.persistent_volumes import (
     ephemeral_claims,
 )
 from kschedx.simulate.events import (
-    ARRIVES,
     ATTACHED,
-    GONE,
     RESYNC,
     STOPPED,
     EventQueue,
@@ -51,6 +49,7 @@ from kschedx.simulate.events import (
 )
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import RACING_KINDS, Choices, Race
+from kschedx.simulate.scheduling_policy import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -66,32 +65,6 @@ MAX_PODS_PER_CONTROLLER: Final = 1000
 A manifest may ask for two billion replicas, so pods beyond the limit are only counted. If the
 controller already has more pods in the snapshot, that number is the limit instead.
 """
-MAX_FREED_SLOTS: Final = 32
-"""Maximum number of entries in `World.freed`."""
-
-
-class SchedulingPolicy(Record):
-    """Hooks that control how the simulated scheduler reacts to pod changes.
-
-    They are called when a pod leaves a node or is assigned to one. This base class behaves like the
-    real scheduler.
-    """
-
-    name: ClassVar[str] = "today"
-
-    def rank(self, world: World, pod: PodView) -> int:
-        """Return the pod's queue rank. Lower ranks are scheduled first, regardless of priority."""
-        return 0
-
-    def on_removed(self, world: World, live: LivePod) -> None:
-        """React to a pod that has left its node. By default, retry the pending pods."""
-        world.wake(live)
-
-    def on_assumed(self, world: World, live: LivePod) -> None:
-        """React to a pod that has been assigned to a node. By default, do nothing."""
-
-
-DEFAULT_POLICY: Final = SchedulingPolicy()
 
 
 class World:
@@ -493,12 +466,6 @@ class World:
 
     # What kubelets report
 
-    def stays_unready(self, live: LivePod) -> bool:
-        """Whether a pod of the snapshot is assumed not to become Ready by itself."""
-        unready = self.initial.unready
-        is_hoped_for = self.recovery is Recovery.FULL and live.key in unready.young
-        return live.key in unready.failing and not is_hoped_for
-
     def make_ready(self, live: LivePod) -> None:
         """Mark the pod as Running, and Ready unless `never_ready` or `recovery` rules that out."""
         fails = self.never_ready(live) or (
@@ -512,30 +479,7 @@ class World:
         self._notify_pod_changed(live)
         self.record("ready" if live.ready else "not-ready", live)
 
-    def reject_on_kubelet(self, live: LivePod, reason: str, sentence: str) -> None:
-        """Mark a pod as Failed because its kubelet does not admit it."""
-        if live.owner is not None:
-            self.kubelet_rejections[live.owner, live.node, self.now] += 1
-        self.record("refused", live, sentence=sentence)
-        self._set_terminal_phase(live, FAILED, reason)
-
-    def stop(self, live: LivePod) -> None:
-        """Mark a deleted pod as stopped, and plan the removal of its object."""
-        self.record("stopped", live)
-        self.event_queue.add(self.now + self.timing.gone_seconds, GONE, live.key, live.uid)
-        self._set_terminal_phase(live, SUCCEEDED)
-        if self.store.workload_of(live) in self.watched and len(self.freed) < MAX_FREED_SLOTS:
-            self.freed.append((live, self.cluster))
-        arriving = self.arrivals.pop(live.key, None)
-        if arriving is None:
-            return
-        # It is created before the scheduler tries the waiting pods, or just after.
-        if self.queue.has_work and self.choose(2) == 1:
-            self.event_queue.add(self.now, ARRIVES, arriving)
-        else:
-            self.create_bare_pod(arriving)
-
-    def _set_terminal_phase(self, live: LivePod, phase: str, reason: str = "") -> None:
+    def set_terminal_phase(self, live: LivePod, phase: str, reason: str = "") -> None:
         """Move a pod to a terminal phase, which frees its resources for the scheduler."""
         status = replace(live.pod.status, phase=phase, reason=reason)
         live = self.update_pod(live, replace(live.pod, status=status), ready_since=None)

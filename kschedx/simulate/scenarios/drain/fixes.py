@@ -20,6 +20,7 @@ from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.harm import drain_harm, harm
 from kschedx.fixes.search import FixProblem, SearchLimits, search
 from kschedx.simulate.controllers.disruption import covered_pods
+from kschedx.simulate.scenarios.drain.damage import DrainDamage
 from kschedx.simulate.scenarios.drain.description import describe
 from kschedx.simulate.scenarios.drain.kubectl import (
     NEEDED_OPTION,
@@ -43,7 +44,6 @@ from kschedx.simulate.scenarios.drain.risks import (
     with_needed_options,
     with_quick_stops,
 )
-from kschedx.simulate.scenarios.drain.story import DrainTeller
 from kschedx.simulate.scenarios.more_room import rival_sentences
 
 _MAX_DEPTH: Final = 5
@@ -243,15 +243,15 @@ class _DrainProblem(FixProblem[DrainTrial]):
             for each in run.workloads
             if each.lowest < each.before and each.workload in self.protected
         ]
-        teller, slow = DrainTeller(simulated, run), list[str]()
+        damage, slow = DrainDamage(simulated, run), list[str]()
         if simulated.maintenance.timing != plan.timing:
             what += ", if pods stop well within their grace periods"
         elif run.seconds <= _LONG_SECONDS or (
-            slow := [*teller.long_grace_period(run.seconds // 2)]
+            slow := [*damage.long_grace_period(run.seconds // 2)]
         ):
             what += f" in {format_duration(run.seconds)}"
         result = ", ".join([what, *lowest[:2]])
-        without = DrainTeller(self.stuck, self._without_edits)
+        without = DrainDamage(self.stuck, self._without_edits)
         options = [edit for edit in trial.edits if isinstance(edit, AddDrainOptions)]
         told = [key for edit in options for key in edit.with_data]
         # In a long fix, that evicted pods are missing for a moment goes without saying.
@@ -263,7 +263,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
             warning=warning,
             steps=() if reason else trial.steps,
             effects=(f"Then {what}.", *slow, *rival_sentences(trial.edits, simulated.world)),
-            prices=teller.price(without, usual, told),
+            prices=damage.price(without, usual, told),
         )
 
     def _harm(

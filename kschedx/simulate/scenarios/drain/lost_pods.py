@@ -15,10 +15,10 @@ from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.placement import HonorTaints, is_hard
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.scenarios.drain.damage import DrainDamage
 from kschedx.simulate.scenarios.drain.description import describe
 from kschedx.simulate.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
 from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
-from kschedx.simulate.scenarios.drain.story import DrainTeller
 from kschedx.simulate.scenarios.more_room import Ending, MoreRoom, rival_sentences
 from kschedx.simulate.scenarios.story import evidence_of
 from kschedx.simulate.world import World
@@ -82,7 +82,7 @@ def lost_pod_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix,
                             "Then every evicted pod fits.",
                             *rival_sentences(edits, after.world),
                         ),
-                        prices=DrainTeller(after, result).price(beyond=DrainTeller(simulated, run)),
+                        prices=DrainDamage(after, result).price(beyond=DrainDamage(simulated, run)),
                     )
                 )
                 break

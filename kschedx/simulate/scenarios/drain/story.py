@@ -2,22 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import after_outcome, agree, as_sentence, few_names, format_count
-from kschedx.cluster.clock import format_duration, grace_period
+from kschedx.cluster.clock import format_duration
 from kschedx.cluster.ownership import KRUISE_DAEMON_SET, is_one_per_node
 from kschedx.cluster.placement import ZONE, tolerated
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.fixes.owners import operator_of
 from kschedx.simulate.eviction import is_in_phase_pending
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios import story
-from kschedx.simulate.scenarios.drain.budget_story import budget_story, several_budgets_story
+from kschedx.simulate.scenarios.drain.blocked_story import blocked_story, staying_pods
+from kschedx.simulate.scenarios.drain.damage import DrainDamage, describe_loss
 from kschedx.simulate.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
 from kschedx.simulate.scenarios.drain.local_data import zonal_pods
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
@@ -28,26 +28,18 @@ from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _MAX_BUDGETS: Final = 8
 """Maximum number of further blocking budgets that are named. Each needs a change by its owner."""
-_LONG_GRACE_SECONDS: Final = 600
-_REFUSALS = {
-    BlockReason.NO_CONTROLLER: ("pods without a controller", "nothing would recreate"),
-    BlockReason.LOCAL_DATA: ("pods with emptyDir data", "it would delete the emptyDir data of"),
-    BlockReason.DAEMON_SET: ("DaemonSet pods", "it cannot evict"),
-}
-"""The wording for each reason why `kubectl drain` refuses to drain a node.
-
-Each value is (kind of pods, objection). The objection is followed by pod names, as in "It needs
---ignore-daemonsets, because it cannot evict pod fluentd-x".
-"""
 
 
 class DrainTeller:
     """Writes the text that summarizes one simulated drain or node upgrade."""
 
     def __init__(
-        self, simulated: SimulatedMaintenance, run: DrainRun, until_force: DrainTeller | None = None
+        self,
+        simulated: SimulatedMaintenance,
+        run: DrainRun,
+        until_force: SimulatedMaintenance | None = None,
     ) -> None:
-        """`until_force` tells the same upgrade up to the first node that is removed by force."""
+        """`until_force` is the same upgrade up to the first node that is removed by force."""
         self._until_force = until_force
         self._simulated = simulated
         self._run = run
@@ -56,6 +48,7 @@ class DrainTeller:
         self._what = "drain" if self._plan.replacement is None else "upgrade"
         self._blocked = simulated.blocked
         self._operators = simulated.operators
+        self._damage = DrainDamage(simulated, run)
 
     def story(self, outcome: DrainOutcome, blocking: Iterable[str] = ()) -> Story:
         """Return the drain's summary: its cause, a few sentences and warnings.
@@ -70,7 +63,7 @@ class DrainTeller:
         elif outcome is DrainOutcome.BY_FORCE:
             told = self._by_force()
         else:
-            told = self._stuck(certain=outcome is DrainOutcome.STUCK)
+            told = blocked_story(self._simulated, certain=outcome is DrainOutcome.STUCK)
             told = replace(told, sentences=(*told.sentences, self._ending()))
         told = replace(told, warnings=(*told.warnings, *self._operator_sentences()))
         others = self._other_budgets(blocking)
@@ -85,64 +78,8 @@ class DrainTeller:
         """Return sentences on the budget that stops a drain which has the options that it needs."""
         if not (self._blocked and self._blocked[0].budgets and self._run.outcome.finding):
             return ()
-        told = self._stuck()
+        told = blocked_story(self._simulated)
         return f"Then there is a second obstacle: {told.cause}.", *told.sentences[:2]
-
-    def price(
-        self, beyond: DrainTeller, usual: DrainRun | None = None, told: Collection[str] = ()
-    ) -> tuple[str, ...]:
-        """Return sentences about the extra harm that a fix causes, such as downtime.
-
-        `self` describes the drain with the fix, and `beyond` the drain without it. Harm that occurs
-        in both is left out. So are the drops that the `usual` run has too, unless they are to zero,
-        and the emptyDir data of the pods that are `told` of elsewhere.
-        """
-        known, sentences = set(beyond.damage()), self.damage(beyond._run, usual, told)
-        return tuple(sentence for sentence in sentences if sentence not in known)
-
-    def damage(
-        self,
-        shown: DrainRun | None = None,
-        usual: DrainRun | None = None,
-        told: Collection[str] = (),
-    ) -> Iterator[str]:
-        """Yield sentences about the drain's harm: lost pods or data, preemption and downtime.
-
-        A temporary drop in a workload's Ready pods is mentioned too. If another run `shown` is
-        given, the drop is mentioned only if it is deeper than in that run.
-        """
-        losing, known = self._run.losing, shown.losing if shown else ()
-        left = {each.workload: each.after for each in known}
-        if worse := [each for each in losing if each.after < left.get(each.workload, each.before)]:
-            meanwhile = self._meanwhile() if all(each.pending for each in worse) else ""
-            yield f"But {_loss(worse)}{meanwhile}."
-        owned = [each for each in self._run.unknown if each.kind == "Pod"]
-        yield from (f"{each.reason}, but that is not checked." for each in owned[:1])
-        # A replica that was Pending has got a node, so the numbers hide that another one waits.
-        for each in [w for w in self._run.workloads if w.pending and w.after >= w.before][:1]:
-            yield f"But an evicted pod of {each.workload} would stay Pending{self._meanwhile()}."
-        lowest = {each.workload: each.lowest for each in shown.workloads} if shown else {}
-        dips = [
-            each
-            for each in self._run.workloads
-            if each.lowest < lowest.get(each.workload, each.before)
-            if each not in (*losing, *owned[:1])
-        ]
-        if down := [each.workload for each in dips if not each.lowest]:
-            yield f"Meanwhile, {few_names(down)} {agree(len(down), 'is', 'are')} down."
-        lowest = {each.workload: each.lowest for each in usual.workloads} if usual else {}
-        if fewer := [w for w in dips if 0 < w.lowest < lowest.get(w.workload, w.before)]:
-            first, names = fewer[0], few_names([each.workload for each in fewer])
-            how = agree(len(fewer), f"drops from {first.before} to {first.lowest}", "have fewer")
-            yield f"For a while, {names} {how} Ready pods."
-        yield from story.preemption_warnings(self._simulated.own_events, self._world)
-        yield from self._lost_data(told)
-
-    def _meanwhile(self) -> str:
-        """Return words such as " while n1 is cordoned"; empty if the nodes are back by the end."""
-        nodes = self._plan.nodes
-        cordoned = agree(len(nodes), f"{nodes[0]} is cordoned", "the nodes are cordoned")
-        return "" if self._plan.replacement else f" while {cordoned}"
 
     def _pods(self, pods: Sequence[LivePod]) -> str:
         return story.name_pods(pods, self._world)
@@ -161,7 +98,9 @@ class DrainTeller:
             )
             if self._world.not_checked:
                 return Story(cause, (*story.undecided_story(self._world).sentences, unknown))
-            return Story(cause, (f"It keeps {self._staying()} on {run.stopped_at}.", unknown))
+            return Story(
+                cause, (f"It keeps {staying_pods(self._simulated)} on {run.stopped_at}.", unknown)
+            )
         if not snapshot.read(Pod):
             return Story("the snapshot has no pods", ("Without them, every node looks empty.",))
         if self._world.not_checked:
@@ -200,7 +139,7 @@ class DrainTeller:
         spared = self._spared()
         upgrade = self._plan.replacement is not None  # its nodes are back by the end
         if losing := [each for each in run.losing if upgrade or each.workload not in spared]:
-            return Story(_loss(losing), (*self._why_lost(losing), delay))
+            return Story(describe_loss(losing), (*self._why_lost(losing), delay))
         if run.losing:
             owners = few_names(sorted({spared[each.workload] for each in run.losing}))
             count = sum(each.before - each.after for each in run.losing)
@@ -267,7 +206,7 @@ class DrainTeller:
     def _by_force(self) -> Story:
         left = [each.node for each in self._run.nodes if not each.drained]
         nodes = left[0] if len(left) == 1 else f"{len(left)} nodes"
-        stuck = (self._until_force or self)._stuck()
+        stuck = blocked_story(self._until_force or self._simulated)
         timeout = format_duration(self._plan.options.timeout_seconds)
         unsure = all(
             (node.out_of_time and self._plan.timing.stop_seconds is None)
@@ -279,7 +218,7 @@ class DrainTeller:
         losing, harms = self._run.losing, list(self._side_effects())
         if losing:
             fewer = f"{format_count(len(losing), 'workload')} would lose Ready pods"
-            harms = [_loss(losing), fewer]
+            harms = [describe_loss(losing), fewer]
         if self._run.lost_claims:
             harms.insert(0, "local data would be lost")
         both = (f"{harm}, and {by_force}" for harm in harms if losing or not unsure)
@@ -292,99 +231,6 @@ class DrainTeller:
         told = {sentence.partition(":")[0] for sentence in stuck.sentences[:2]}
         lost = [each for each in self._why_lost(losing) if each.partition(":")[0] not in told]
         return Story(cause, (first, *stuck.sentences[:2], forced), (*lost, *stuck.warnings))
-
-    def _staying(self) -> str:
-        """Name the first pod that blocks the drain, and all that block it for the same reason."""
-        first = self._blocked[0]
-        alike = (first.why, first.budgets)
-        return self._pods([b.pod for b in self._blocked if (b.why, b.budgets) == alike])
-
-    def _stuck(self, *, certain: bool = False) -> Story:
-        first = self._blocked[0]
-        if first.why in NEEDED_OPTION:
-            return self._refused()
-        if first.why is BlockReason.TERMINATING:
-            return self._terminating(first.pod, certain=certain)
-        if first.why is BlockReason.COMES_BACK:
-            return Story(
-                f"{self._pods([first.pod])} comes back to the cordoned node",
-                (
-                    (
-                        "It tolerates the cordon, "
-                        f"so the scheduler puts it on {first.pod.node} again after its eviction."
-                    ),
-                    "The service waits for the node to be empty.",
-                ),
-            )
-        if first.why is BlockReason.SEVERAL_BUDGETS:
-            return several_budgets_story(self._simulated, first, self._staying())
-        if next(node for node in self._simulated.drained if not node.drained).out_of_time:
-            waits = (
-                f"PodDisruptionBudget {first.budgets[0]} still keeps {self._staying()} "
-                f"on {first.pod.node} when it expires."
-            )
-            return Story("the timeout is too short", (waits,))
-        return budget_story(self._simulated, first, self._staying())
-
-    def _refused(self) -> Story:
-        by_reason: dict[BlockReason, list[LivePod]] = {}
-        for each in self._blocked:
-            if each.why in NEEDED_OPTION:
-                by_reason.setdefault(each.why, []).append(each.pod)
-        kinds = few_names([_REFUSALS[why][0] for why in by_reason])
-        objections = {why: _REFUSALS[why][1] for why in by_reason}
-        with_volumes = by_reason.get(BlockReason.LOCAL_DATA, ())
-        if not any(map(self._operators.has_local_data, with_volumes)):
-            objections[BlockReason.LOCAL_DATA] = "it would delete the disposable scratch space of"
-        bare = by_reason.get(BlockReason.NO_CONTROLLER, ())
-        owned = [(live, owner) for live in bare if (owner := operator_of(live.pod))]
-        if owned:
-            objections[BlockReason.NO_CONTROLLER] = "no controller manages"
-        return Story(
-            (
-                "the command refuses to evict "
-                f"{kinds if len(by_reason) < len(_REFUSALS) else 'three kinds of pods'}"
-            ),
-            (
-                *(
-                    f"It needs {NEEDED_OPTION[why]}, because {objections[why]} {self._pods(pods)}."
-                    for why, pods in by_reason.items()
-                ),
-                *(f"Pod {live.key} belongs to {by}." for live, by in owned[:1]),
-            ),
-        )
-
-    def _terminating(self, live: LivePod, *, certain: bool) -> Story:
-        live = self._world.store.pods.get(live.key, live)
-        why = f"It {story.why_not_removed(self._world, live)}."
-        if live.stuck or live.node in self._world.initial.dead_nodes:
-            return Story(f"pod {live.key} is never removed", (why,))
-        if live.pod.holding_finalizers:
-            unknown = "The controller that should remove the finalizer is not simulated."
-            return Story(f"if pod {live.key} keeps its finalizer", (why,), (unknown,))
-        options, stop = self._plan.options, self._plan.timing.stop_seconds
-        grace = options.grace_period_seconds or grace_period(live.pod)
-        length, timeout = format_duration(grace), format_duration(options.timeout_seconds)
-        if (grace if stop is None else stop) < options.timeout_seconds:
-            late = f"Pod {live.key} is evicted so late that it is still stopping."
-            limit = () if stop is not None else (f"Its grace period is {length}.",)
-            return Story("the timeout is too short", (late, *limit))
-        if stop is not None:
-            return Story(
-                f"pod {live.key} does not stop before the timeout",
-                (f"It takes {format_duration(stop)} to stop, as --stop-seconds says.",),
-            )
-        if certain:
-            anyway = "Even if pods stop at once, the node is not empty in time."
-            return Story(
-                "the timeout is too short",
-                (f"Pod {live.key} has a grace period of {length}.", anyway),
-            )
-        return Story(
-            f"if pod {live.key} takes more than {timeout} to stop",
-            (f"Its grace period is {length}, which is only an upper limit.",),
-            ("If you know how long pods really take to stop, add --stop-seconds.",),
-        )
 
     def _other_budgets(self, blocking: Iterable[str]) -> Iterator[str]:
         """Yield a sentence that names the blocking budgets which the story does not name."""
@@ -439,7 +285,7 @@ class DrainTeller:
             blocking = {str(world.store.workload_of(each.pod)) for each in self._blocked}
             yield from self._why_lost([w for w in run.losing if w.workload not in blocking])
         yield from story.preemption_warnings(self._simulated.own_events, world)
-        yield from self._lost_data()
+        yield from self._damage.lost_data()
         if world.server.minor < 34 and any(each.kind == KRUISE_DAEMON_SET for each in run.unknown):
             yield (
                 "A kubectl older than 1.34 may refuse to evict the pods of "
@@ -451,7 +297,7 @@ class DrainTeller:
             yield from self._ailing()
             yield from self._unprotected()
             yield from self._surge_zones()
-            yield from self.long_grace_period()
+            yield from self._damage.long_grace_period()
         told = any(each.why is BlockReason.COMES_BACK for each in self._blocked)
         if not told and (returning := self._returning_pods()):
             verb = agree(
@@ -532,36 +378,6 @@ class DrainTeller:
                 "recreates pods with the same names and claims."
             )
 
-    def _lost_data(self, told: Collection[str] = ()) -> Iterator[str]:
-        pods = [
-            event.pod
-            for event in self._simulated.own_events
-            if event.code == "deleted"
-            and event.node
-            and not event.pod.terminal
-            and self._operators.has_local_data(event.pod)
-        ]
-        if pods := [live for live in pods if live.key not in told]:
-            yield f"The emptyDir data of {self._pods(pods)} is lost."
-        if claims := self._run.lost_claims:
-            whose = f"{agree(len(claims), 'claim', 'claims')} {few_names(claims)}"
-            nodes = agree(
-                len(claims), "an old node, and is lost with it", "old nodes, and is lost with them"
-            )
-            yield f"The data of {whose} is on the disks of {nodes}."
-
-    def long_grace_period(self, least_seconds: int = _LONG_GRACE_SECONDS) -> Iterator[str]:
-        """Yield a sentence if the duration is mostly a grace period, which a pod may not use up."""
-        if self._plan.timing.stop_seconds is None and not self._plan.options.grace_period_seconds:
-            pods = (event.pod for event in self._world.events if event.code == "deleted")
-            live = max(pods, key=lambda each: grace_period(each.pod), default=None)
-            if live and least_seconds <= grace_period(live.pod) <= self._run.seconds:
-                length = format_duration(grace_period(live.pod))
-                yield (
-                    f"It is faster if {self._pods([live])} stops before its "
-                    f"grace period of {length} ends."
-                )
-
     def _abandoned(self) -> list[LivePod]:
         return [live for node in self._simulated.drained for live in node.abandoned]
 
@@ -603,21 +419,3 @@ class DrainTeller:
             if event.code == "bound" and event.node in cordoned:
                 pods += [] if is_one_per_node(event.pod.pod) else [event.pod]
         return pods
-
-
-def _loss(losing: Sequence[WorkloadReadiness]) -> str:
-    """Describe the loss of Ready pods, such as "Deployment prod/web would stay down"."""
-    first = losing[0]
-    if len(losing) > 1:
-        return (
-            f"{first.workload} and {format_count(len(losing) - 1, 'other workload')} "
-            "would lose Ready pods"
-        )
-    if first.kind == "Pod":
-        return f"pod {first.workload.removeprefix('Pod ')} would be gone for good"
-    if not first.after:
-        return f"{first.workload} would stay down"
-    lost = first.before - first.after
-    pods = f"{agree(lost, 'a pod', f'{lost} pods')} of {first.workload}"
-    fate = "not be created again" if first.is_refused else "not become Ready"
-    return f"{pods} would {'stay Pending' if first.pending else fate}"

@@ -22,12 +22,12 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.rules import Rules
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.initial_state import InitialState
+from kschedx.simulate.kubelet import MAX_FREED_SLOTS
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import MAX_NODE_EVALUATIONS
 from kschedx.simulate.scenarios.rollout.description import format_requests
 from kschedx.simulate.scenarios.rollout.report import ArrivalSearch, NewPod
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
-from kschedx.simulate.world import MAX_FREED_SLOTS
 from kschedx.snapshot.snapshot import Snapshot
 
 MAX_SIMULATED_CASES: Final = 4
