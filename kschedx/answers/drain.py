@@ -114,6 +114,7 @@ def simulate_drain(
     notes = (f"Note that {note}." for note in snapshot.warnings)
     report = DrainReport(
         cause=told.cause,
+        is_conditional=told.is_conditional,
         story=told.sentences,
         warnings=(*second, *seen.depends_on, *told.warnings, *_earlier_risk(seen), *notes),
         scheduler=setup.scheduler.name,
@@ -155,7 +156,8 @@ def simulate_drain(
 def _earlier_risk(seen: Outlook) -> Iterator[str]:
     if seen.earlier is not None:
         told = DrainTeller(seen.earlier, describe(seen.earlier)).story(DrainOutcome.AT_RISK)
-        yield f"It may also get stuck{after_outcome(told.cause)}."
+        why = after_outcome(told.cause, is_conditional=told.is_conditional)
+        yield f"It may also get stuck{why}."
 
 
 def selected_nodes(snapshot: Snapshot, selector: Selector) -> tuple[str, ...]:

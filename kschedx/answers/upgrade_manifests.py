@@ -215,7 +215,8 @@ def _differences(
     others = _outcomes(removing)
     for name, outcome in _outcomes(keeping).items():
         if refused:
-            yield name, Story("the API server may refuse it", (f"It would refuse {refused}.",))
+            sentence = as_sentence(f"it would refuse {refused}")
+            yield name, Story("the API server may refuse it", (sentence,))
         elif outcome.stops != others[name].stops:
             what = "keeps" if outcome.stops else "drops"
             cause = f"it may get stuck if the cluster {what} what the manifests leave out"

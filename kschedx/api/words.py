@@ -163,10 +163,10 @@ def begin_sentence(clause: str) -> str:
     return as_sentence(clause) if is_prose else f"{clause}."
 
 
-def after_outcome(cause: str) -> str:
+def after_outcome(cause: str, *, is_conditional: bool) -> str:
     """Prefix a cause with ": ", so that it can be appended to an outcome.
 
     The whole then reads "would get stuck: no node has room". A cause that begins with "if" gets
     only a space: "would get stuck if a node fails".
     """
-    return f" {cause}" if cause.startswith("if ") else f": {cause}"
+    return f" {cause}" if is_conditional else f": {cause}"

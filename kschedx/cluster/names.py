@@ -9,6 +9,7 @@ from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.cluster.ownership import (
+    Owner,
     owner_of,
     pod_owner_kind,
     template_owner,
@@ -54,6 +55,11 @@ def short_node_names(names: Collection[str]) -> dict[str, str]:
 def relative_name(key: str, namespace: str) -> str:
     """Shorten "namespace/name" to "name" if the object is in `namespace`."""
     return key.removeprefix(f"{namespace}/")
+
+
+def name_owner(owner: Owner, namespace: str) -> str:
+    """Return words such as "Deployment prod/web", or "Deployment web" if it is in `namespace`."""
+    return f"{owner.kind} {owner.name}" if owner.namespace == namespace else str(owner)
 
 
 def workload_name(pod: Pod, snapshot: Snapshot, namespace: str = "") -> str:

@@ -35,6 +35,8 @@ class WorkloadReadiness(Record):
     """Whether the API server refuses its new pods."""
     kind: Hidden[str] = ""
     """The workload's kind; "Pod" for a pod without a controller."""
+    key: Hidden[str] = ""
+    """The workload's namespace and name, such as "prod/web"."""
 
 
 def why_not_ready(node: Node) -> str | None:

@@ -72,6 +72,8 @@ class Fix(Record):
     """Whether the number of new nodes only adds up requests, as the pods are too many to replay."""
     uncounted_pods: Hidden[int] = 0
     """Number of the controller's pending pods, if it is unknown how many of them the fix helps."""
+    result_for_one: Hidden[str] = ""
+    """The `result` without its count of waiting pods; empty if it has no such count."""
     complete: bool = True
     """Whether the fix is known to solve the whole problem.
 

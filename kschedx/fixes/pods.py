@@ -453,8 +453,8 @@ class _PodProblem(FixProblem[Trial]):
             waiting, placed = waiting - self._fit_already, max(placed - self._fit_already, 1)
             every = {2: "both"}.get(waiting, f"all {waiting}")
             count = every if placed == waiting else f"{placed} of the {waiting}"
+            fix = replace(fix, waiting_count=waiting, placed_count=placed, result_for_one=result)
             result += f" ({count} waiting pods of {owner.kind} {owner.name})"
-            fix = replace(fix, waiting_count=waiting, placed_count=placed)
             is_minor = placed < waiting and Home(self.pod, self.cluster).speaks_of_pools
             if is_minor and Uncordon.code in fix.codes:  # the pool lacks more than these nodes
                 fix = replace(fix, approach=Approach.ADD_CAPACITY)

@@ -189,7 +189,7 @@ def _for_more(fix: Fix, more: int) -> Fix:
     if not replayed or not more:
         return fix
     waiting = replayed + more
-    fix = replace(fix, result=fix.result.partition(" (")[0])
+    fix = replace(fix, result=fix.result_for_one or fix.result)
     if placed and placed != fix.waiting_count:
         return replace(fix, waiting_count=waiting)
     edits = tuple(

@@ -62,8 +62,9 @@ def refusals_with_fixes(
 def refusal_message(refused: InvalidField, fix: Fix | None = None) -> str:
     """Return the sentences that say why the API server rejects a field, and what to do."""
     clause = f"the API server refuses it: {refused.message}"
-    advice = f"{fix.text} {', then '.join(fix.commands)}" if fix else refused.remedy
-    return f"{clause}. {advice.strip().removesuffix('.')}" if advice else clause
+    parts = (fix.text, ", then ".join(fix.commands)) if fix else (refused.remedy,)
+    advice = " ".join(filter(None, parts))
+    return f"{clause}. {advice}" if advice else clause
 
 
 def conflict_message(target: CheckTarget) -> str:

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.api.published import published
+from kschedx.api.published import Hidden, published
 from kschedx.api.words import MAX_NAMES_LISTED, after_outcome, format_count, join_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.pools import Pool
@@ -42,6 +42,8 @@ class DrainReport(SimulationReport, kw_only=True):
     avoid: tuple[Fix, ...] = ()
     """Fixes that would let the drain complete, but are harmful."""
     assumptions: tuple[str, ...] = ()
+    is_conditional: Hidden[bool] = False
+    """Whether `cause` is a condition, which begins with "if"."""
     blocking_budgets: tuple[str, ...] = ()
     """All PodDisruptionBudgets that stop the drain, also those on nodes that it does not reach."""
     operators: tuple[str, ...] = ()
@@ -61,11 +63,12 @@ class DrainReport(SimulationReport, kw_only=True):
             nodes += f" of pool {self.pools[0].name}"
         subject = f"The {'upgrade' if self.upgrade else 'drain'} of {nodes}"
         at = f" at {self.worst.stopped_at}" if len(self.nodes) > 1 else ""
+        why = after_outcome(self.cause, is_conditional=self.is_conditional)
         match self.outcome:
             case DrainOutcome.STUCK:
-                return f"{subject} would get stuck{at}{after_outcome(self.cause)}."
+                return f"{subject} would get stuck{at}{why}."
             case DrainOutcome.AT_RISK:
-                return f"{subject} may get stuck{at}{after_outcome(self.cause)}."
+                return f"{subject} may get stuck{at}{why}."
             case DrainOutcome.NOT_CHECKED:
                 return f"{subject} is not checked: {self.cause}."
         verdict = f"{subject} would complete" if self.upgrade else f"{nodes} would drain"

@@ -65,6 +65,7 @@ def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
                 by_owner[key] = why_scale_up_is_unknown(world, live.view)
             if by_owner[key]:
                 world.not_checked[live.key] = by_owner[key]
+                world.unknown_scale_ups.add(live.key)
 
 
 def why_scale_up_is_unknown(world: World, pod: PodView) -> str:
@@ -97,7 +98,7 @@ def scale_up(world: World, pod: Pod) -> ScaleUp | None:
     failure = world.actors.failure(Need(NeedKind.NODE, answer.autoscaler), pod)
     if failure is None or not failure.is_certain:
         return answer
-    return replace(answer, trouble=failure.message.replace(answer.autoscaler, "it", 1))
+    return replace(answer, trouble=f"it {failure.state}" if failure.state else failure.message)
 
 
 class AutoscalerLoop:

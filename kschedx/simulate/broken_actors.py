@@ -34,7 +34,9 @@ class Failure(NamedTuple):
 
     message: str
     """A clause such as "Karpenter keeps crashing"."""
-    is_certain: bool
+    state: str
+    """Its predicate, such as "keeps crashing", if its subject is the need's name; else empty."""
+    is_certain: bool = True
     """False if it has only failed the pods of another workload, which may be their own fault."""
 
 
@@ -58,7 +60,8 @@ class BrokenActors:
         """Return why the pod may not get what it needs; None if nothing speaks against that."""
         family = self._family(pod)
         found = (
-            Failure(message, whose in (None, family)) for whose, message in self._findings(need)
+            failure._replace(is_certain=whose in (None, family))
+            for whose, failure in self._findings(need)
         )
         return max(found, key=lambda each: each.is_certain, default=None)
 
@@ -129,36 +132,33 @@ class BrokenActors:
             for view in islice(oldest.values(), _MAX_WORKLOADS)
         ]
 
-    def _investigate(self, need: Need) -> list[tuple[object, str]]:
-        """Return pairs of a workload that the actor fails and a clause. None stands for all."""
+    def _investigate(self, need: Need) -> list[tuple[object, Failure]]:
+        """Return pairs of a workload that the actor fails and the reason. None stands for all."""
         from kschedx.explain.diagnoses.table import diagnose
         from kschedx.explain.investigation import leads_for
         from kschedx.explain.leads.waits import general_needs
 
+        def failures_of(need: Need, evidence: Evidence) -> list[Failure]:
+            leads = leads_for(need, evidence)
+            return [Failure(lead.message, lead.state) for lead in leads if lead.in_headline]
+
         cluster = self._cluster
         anybody = Evidence(Attempt(cluster.view(Pod()), ""), cluster, replayed=False)
-        if broken := [
-            (None, lead.message) for lead in leads_for(need, anybody) if lead.in_headline
-        ]:
-            return list(broken)
-        found: list[tuple[object, str]] = []
+        if broken := failures_of(need, anybody):
+            return [(None, failure) for failure in broken]
+        found: list[tuple[object, Failure]] = []
         for evidence in self._waiting:
             needs = (*diagnose(evidence).needs(evidence), *general_needs(evidence))
             same = (other for other in needs if (other.kind, other.name) == (need.kind, need.name))
-            clauses = [
-                lead.message
-                for same_need in same
-                for lead in leads_for(same_need, evidence)
-                if lead.in_headline
-            ]
+            failures = [failure for other in same for failure in failures_of(other, evidence)]
             answer = evidence.scale_up if need.kind is NeedKind.NODE else None
             if answer and answer.autoscaler == need.name and answer.event:
                 replay = evidence.replay_autoscaler
                 if answer.retries or (
                     not answer.event.adds and replay and replay(evidence.pod).adds
                 ):
-                    clauses.append(answer.headline)
-            found += [(self._family(evidence.pod), clause) for clause in clauses]
+                    failures.append(Failure(answer.headline, answer.event.message))
+            found += [(self._family(evidence.pod), failure) for failure in failures]
         return found
 
 

@@ -125,8 +125,10 @@ class World:
         """
         self.not_checked: dict[str, str] = {}
         """Reasons why the simulation's result is unknown, keyed by pod or workload."""
+        self.unknown_scale_ups: set[str] = set()
+        """The pods that are not checked because an autoscaler may or may not add a node."""
         self.undecided: dict[str, str] = {}
-        """The same for the Pending pods of other workloads, which may not matter to the result."""
+        """The reasons why the fate of other workloads' Pending pods is unknown, by pod."""
         self.taken_by_undecided: frozenset[str] = frozenset()
         """The nodes that such a pod takes if it may fit them. By default it stays Pending."""
         self.events_at_start = 0

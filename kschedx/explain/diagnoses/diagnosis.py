@@ -49,6 +49,14 @@ class BaseDiagnosis(Record, Generic[E]):
         """Return the cause as a clause for the headline, such as "its volume is attached to n1"."""
         return self.filled(self.fixed_reason)
 
+    def main_clause(self, evidence: E) -> str:
+        """Return the `reason` without its second clause, for a headline that has little room."""
+        return self.reason(evidence)
+
+    def names_node_cause(self, evidence: E) -> bool:
+        """Return whether the `reason` says why the nodes reject the pod, if all have one cause."""
+        return False
+
     def shared_reason(self, evidence: E) -> str:
         """Return the cause for the list of all Pending pods, in which equal texts share a row."""
         return self.filled(self.fixed_shared_reason) or self.reason(evidence)

@@ -76,6 +76,14 @@ class MixedCauses(Diagnosis):
     def needs_funnel(self, evidence: Evidence) -> bool:
         return bool(evidence.funnel.excluded) or len(evidence.funnel.left) > _MAX_GROUPS
 
+    def main_clause(self, evidence: Evidence) -> str:
+        *others, last = evidence.funnel.left
+        nodes = named_or_counted(last.nodes) if others else all_left(evidence)
+        return f"{nodes} {phrase(last, evidence)}"
+
+    def names_node_cause(self, evidence: Evidence) -> bool:
+        return True
+
 
 _MAX_EVENTS: Final = 3
 

@@ -163,6 +163,7 @@ def _lead(code: str, actor: Actor, state: str, *sentences: Sentence) -> Lead:
         wanted=need.duty.wanted.format(need.name),
         outlook=_OVERDUE if need.overdue else f"It waits until {name} works.",
         steps=(check_step(actor),),
+        state=state if name == need.name else "",
     )
 
 
@@ -181,6 +182,7 @@ def _broken(actor: Actor, program: Program, state: str, report: Sentence, step: 
         sentences=(report,),
         in_headline=True,
         wanted=need.duty.wanted.format(need.name),
+        state=state if name == need.name else "",
     )
     if actor.certainty is not Certainty.SEEN:
         return replace(lead, steps=(step,))

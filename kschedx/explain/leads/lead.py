@@ -47,6 +47,8 @@ class Lead(Record):
     outlook: Hidden[str] = ""
     """A sentence on waiting, which replaces the diagnosis's."""
     steps: Hidden[tuple[ManualStep, ...]] = ()
+    state: Hidden[str] = ""
+    """The predicate of `message`, such as "keeps crashing", if its subject is the need's name."""
 
     @property
     def statement(self) -> Statement:

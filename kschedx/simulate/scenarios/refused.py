@@ -340,6 +340,6 @@ def refused_rollout_fixes(stuck: StuckRollout) -> RolloutFixes | None:
 
 def _without_template_commands(fix: Fix) -> Fix:
     """Drop the commands that would patch a template which the cluster does not have yet."""
-    messages = {edit.message for edit in fix.edits if isinstance(edit, PodEdit)}
-    kept = (replace(step, command="") if step.message in messages else step for step in fix.steps)
+    codes = {edit.code for edit in fix.edits if isinstance(edit, PodEdit)}
+    kept = (replace(step, command="") if step.code in codes else step for step in fix.steps)
     return replace(fix, steps=tuple(kept))

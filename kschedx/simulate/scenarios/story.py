@@ -9,7 +9,7 @@ from typing import Final
 from kschedx.api.record import Record
 from kschedx.api.words import agree, as_sentence, few_names, format_count
 from kschedx.cluster.health import fault_of
-from kschedx.cluster.names import relative_name
+from kschedx.cluster.names import name_owner, relative_name
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS, IN_PROGRESS
@@ -39,11 +39,15 @@ class Story(Record):
     """One to four sentences that tell what happens."""
     warnings: tuple[str, ...] = ()
     """Sentences about further harm, and about missing data that could change the result."""
+    is_conditional: bool = False
+    """Whether `cause` is a condition, which begins with "if"."""
+    pending: str = ""
+    """The words that name the Pending pod which `sentences` explain, for a drain; else empty."""
 
 
 def fits_headline(cause: str) -> bool:
-    """Return whether `cause` can go in a report's headline: few words and no semicolon."""
-    return len(cause.split()) <= MAX_CAUSE_WORDS and ";" not in cause
+    """Return whether `cause` can go in a report's headline, as it has few words."""
+    return len(cause.split()) <= MAX_CAUSE_WORDS
 
 
 def evidence_of(world: World, live: LivePod) -> Evidence:
@@ -58,14 +62,27 @@ def evidence_of(world: World, live: LivePod) -> Evidence:
     return plain_evidence(scheduler, live.view.pod, cluster)
 
 
-def cause_of(evidence: Evidence) -> str:
-    """Return why a simulated pod has no node, as a clause that needs no subject before it."""
+class PendingCause(Record):
+    """The reason why a simulated pod has no node."""
+
+    text: str
+    """One or two clauses that need no subject before them."""
+    main_clause: str
+    names_node_cause: bool
+    """Whether `text` says why the nodes reject the pod, provided that all do for one cause."""
+
+
+def cause_of(evidence: Evidence) -> PendingCause:
+    """Return why a simulated pod has no node."""
     from kschedx.explain.diagnoses.capacity.full import NodesFull
     from kschedx.explain.diagnoses.capacity.lacks_room import lacking_nodes
     from kschedx.explain.diagnoses.table import diagnose
 
     diagnosis = diagnose(evidence)
-    return lacking_nodes(evidence) if type(diagnosis) is NodesFull else diagnosis.reason(evidence)
+    text, main = diagnosis.reason(evidence), diagnosis.main_clause(evidence)
+    if type(diagnosis) is NodesFull:
+        text, main = lacking_nodes(evidence), lacking_nodes(evidence, with_others=False)
+    return PendingCause(text, main, diagnosis.names_node_cause(evidence))
 
 
 def describe_nodes(groups: Sequence[NodeGroup], evidence: Evidence) -> str:
@@ -83,7 +100,7 @@ def name_pods(pods: Iterable[LivePod], world: World, namespace: str = "") -> str
         owner = world.store.workload_of(live)
         name = f"pod {relative_name(live.key, namespace)}"
         if owner is not None:
-            name = f"{owner.kind} {relative_name(f'{owner.namespace}/{owner.name}', namespace)}"
+            name = name_owner(owner, namespace)
         by_workload.setdefault(name, set()).add(live.key if owner is not None else "")
     if len(by_workload) > _MAX_WORKLOADS:
         count = sum(map(len, by_workload.values()))
@@ -185,8 +202,8 @@ def undecided_story(world: World, namespace: str = "") -> Story:
     key, why = min(world.not_checked.items())
     live = world.store.pods.get(key)
     name = key if live is None else name_pods([live], world, namespace)
-    answer = scale_up(world, live.pod) if live is not None and not live.node else None
-    if answer is not None and answer.undecided and why.endswith(answer.headline):
+    answer = scale_up(world, live.pod) if live and key in world.unknown_scale_ups else None
+    if answer is not None:
         cause = f"it depends on whether {answer.autoscaler} adds a node"
         return Story(cause, (as_sentence(f"{name} fits none of the existing nodes"),))
     undecided = f"The simulation cannot decide what happens to {name}"

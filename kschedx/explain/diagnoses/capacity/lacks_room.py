@@ -38,14 +38,14 @@ LARGE_SHARE: Final = 4
 """A request counts as large if it is at least 1/LARGE_SHARE of a node's allocatable amount."""
 
 
-def about_nodes(evidence: Evidence, singular: str, plural: str) -> str:
+def about_nodes(evidence: Evidence, singular: str, plural: str, *, with_others: bool = True) -> str:
     """Say which nodes lack room, such as "all 3 nodes are too small"."""
     shortage = shortage_of(evidence)
     count, predicate = len(shortage.nodes), agree(len(shortage.nodes), singular, plural)
     if shortage.others:
         pools = evidence.home.name(shortage.nodes)
         nodes = evidence.nodes_in_words(shortage.nodes) if pools else name_or_count(shortage.nodes)
-        return f"{nodes} {predicate}{and_others(shortage, evidence)}"
+        return f"{nodes} {predicate}{and_others(shortage, evidence) if with_others else ''}"
     if evidence.scope:
         return f"the {agree(count, 'only node', 'nodes')}{evidence.scope} {predicate}"
     return f"{all_nodes(count)} {predicate}"
@@ -61,10 +61,10 @@ def too_little(shortage: Shortage, evidence: Evidence) -> str:
     return f"too {few} free {few_names(nouns, 'and' if shortage.common else 'or')}"
 
 
-def lacking_nodes(evidence: Evidence) -> str:
+def lacking_nodes(evidence: Evidence, *, with_others: bool = True) -> str:
     """Say which nodes lack what, such as "all 3 nodes have too little free cpu"."""
     lack = too_little(shortage_of(evidence), evidence)
-    return about_nodes(evidence, f"has {lack}", f"have {lack}")
+    return about_nodes(evidence, f"has {lack}", f"have {lack}", with_others=with_others)
 
 
 def and_others(shortage: Shortage, evidence: Evidence) -> str:
@@ -238,6 +238,9 @@ class LacksRoom(Diagnosis):
             return lack
         verb = scale_up.node.verb if scale_up.node is not None else "is adding"
         return f"{lack}, but {scale_up.autoscaler} {verb} a node"
+
+    def names_node_cause(self, evidence: Evidence) -> bool:
+        return self.resource == PODS
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         """Yield sentences that explain the shortage, the most important first."""

@@ -131,13 +131,18 @@ class NoPartner(Diagnosis):
             return None
         return cls(cause.topology_key, cause.selector, cause.where, cause.terms)
 
-    def reason(self, evidence: Evidence) -> str:
+    def main_clause(self, evidence: Evidence) -> str:
         if self.term_count > 1:
             return "no running pod matches every term of its pod affinity"
+        return f"it must run next to a pod {_with_labels(self.selector, evidence)}"
+
+    def reason(self, evidence: Evidence) -> str:
+        if self.term_count > 1:
+            return self.main_clause(evidence)
         none = "there is none" if evidence.snapshot.complete else "the snapshot has none"
         if _in_other_namespace(evidence):
             none = "looks in another namespace than that pod's"
-        return f"it must run next to a pod {_with_labels(self.selector, evidence)}, and {none}"
+        return f"{self.main_clause(evidence)}, and {none}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         word = domain_noun(self.topology_key)

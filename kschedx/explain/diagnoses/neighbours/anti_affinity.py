@@ -57,9 +57,11 @@ class MoreReplicasThanDomains(Diagnosis):
             return None  # that term avoids another revision, and allows many replicas per node
         return cls(keys.pop(), tuple(pod.key for pod in pods))
 
+    def main_clause(self, evidence: Evidence) -> str:
+        return f"its anti-affinity allows one replica per {domain_noun(self.topology_key)}"
+
     def reason(self, evidence: Evidence) -> str:
-        word, each = domain_noun(self.topology_key), every(evidence, self.topology_key)
-        return f"its anti-affinity allows one replica per {word}, and {each} has one"
+        return f"{self.main_clause(evidence)}, and {every(evidence, self.topology_key)} has one"
 
     def shared_reason(self, evidence: Evidence) -> str:
         return f"has more replicas than {domain_noun(self.topology_key)}s for its anti-affinity"
@@ -144,22 +146,26 @@ class KeptApart(Diagnosis):
         return avoided(selector_of(self.selector, evidence.attempt.pod))
 
     def reason(self, evidence: Evidence) -> str:
+        return ", and ".join(self._clauses(evidence))
+
+    def main_clause(self, evidence: Evidence) -> str:
+        return self._clauses(evidence)[0]
+
+    def _clauses(self, evidence: Evidence) -> list[str]:
         if evidence.funnel.causes(RepelledByPod, evidence.funnel.left):
-            return f"its own anti-affinity or that of other pods excludes {every(evidence)}"
+            return [f"its own anti-affinity or that of other pods excludes {every(evidence)}"]
         if _avoids_revision(self.selector, evidence):
-            return f"its antiAffinity avoids the stable pods, and {every(evidence)} has one"
+            return ["its antiAffinity avoids the stable pods", f"{every(evidence)} has one"]
         if self._too_wide(evidence):
-            return (
-                f"its anti-affinity also matches {self.workloads[0]}, "
-                f"and so excludes {every(evidence)}"
-            )
+            matches = f"its anti-affinity also matches {self.workloads[0]}"
+            return [matches, f"so excludes {every(evidence)}"]
         causes = evidence.funnel.causes(PodToBeApartFrom).values()
         if len({(cause.topology_key, cause.selector) for cause in causes}) > 1:
-            return f"its anti-affinity rules together exclude {every(evidence)}"
-        return (
+            return [f"its anti-affinity rules together exclude {every(evidence)}"]
+        return [
             f"its anti-affinity to {self._avoided(evidence)} excludes "
             f"{every(evidence, self.topology_key)}"
-        )
+        ]
 
     def shared_reason(self, evidence: Evidence) -> str:
         return f"its anti-affinity to {self._avoided(evidence)} leaves it no node"

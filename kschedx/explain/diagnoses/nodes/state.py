@@ -31,15 +31,6 @@ def all_left(evidence: Evidence) -> str:
     return f"{all_nodes(len(nodes))}{evidence.scope}{name}"
 
 
-def headline_about(nodes: Sequence[str], state: str, evidence: Evidence) -> str:
-    """Say what is wrong with `nodes`, and why the pod cannot use the remaining nodes instead."""
-    verb = agree(len(nodes), "is", "are")
-    rest = other_groups(nodes, evidence)
-    if not rest:
-        return f"{all_left(evidence)} {verb} {state}"
-    return f"{named_or_counted(nodes)} {verb} {state}, and {clause_on(rest, evidence)}"
-
-
 def other_groups(nodes: Collection[str], evidence: Evidence) -> list[NodeGroup]:
     """Return the nodes that the pod may use, except `nodes`, grouped by why they reject it."""
     return without_nodes(evidence.funnel.left, set(nodes))
@@ -132,6 +123,22 @@ class NodeStateDiagnosis(Diagnosis):
     def agree(self, singular: str, plural: str) -> str:
         """Return `singular` if the diagnosis is about one node, and otherwise `plural`."""
         return agree(len(self.nodes), singular, plural)
+
+    def node_state(self, evidence: Evidence) -> str:
+        """Return what the nodes are, such as "cordoned"."""
+        raise NotImplementedError
+
+    def main_clause(self, evidence: Evidence) -> str:
+        has_others = other_groups(self.nodes, evidence)
+        nodes = named_or_counted(self.nodes) if has_others else all_left(evidence)
+        return f"{nodes} {self.agree('is', 'are')} {self.node_state(evidence)}"
+
+    def reason(self, evidence: Evidence) -> str:
+        main, rest = self.main_clause(evidence), other_groups(self.nodes, evidence)
+        return f"{main}, and {clause_on(rest, evidence)}" if rest else main
+
+    def names_node_cause(self, evidence: Evidence) -> bool:
+        return all(group.stage is Stage.STATE for group in evidence.funnel.left)
 
     def needs_funnel(self, evidence: Evidence) -> bool:
         return bool(evidence.funnel.excluded) or len(other_groups(self.nodes, evidence)) > 1

@@ -228,6 +228,9 @@ class ControlPlaneOnly(Diagnosis):
             return f"the only node, {self.nodes[0]}, has the control-plane taint"
         return "there are only control-plane nodes, and their taint keeps it out"
 
+    def names_node_cause(self, evidence: Evidence) -> bool:
+        return len(self.nodes) == 1
+
     def story(self, evidence: Evidence) -> Iterator[str]:
         nodes = agree(len(self.nodes), "the node", f"all {len(self.nodes)} nodes")
         yield f"The taint {self.taint} reserves {nodes} for the control plane."

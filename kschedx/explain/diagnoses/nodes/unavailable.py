@@ -30,7 +30,6 @@ from kschedx.explain.diagnoses.nodes.state import (
     NodeStateDiagnosis,
     State,
     condition_of,
-    headline_about,
     node_age,
     nodes_in,
     taint_keys,
@@ -95,8 +94,8 @@ class DrainHeldUp(NodeStateDiagnosis):
                 return cls((node,), budget, held, budget in budgets_of_pod)
         return None
 
-    def reason(self, evidence: Evidence) -> str:
-        return headline_about(self.nodes, "cordoned with pods that a budget holds", evidence)
+    def node_state(self, evidence: Evidence) -> str:
+        return "cordoned with pods that a budget holds"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         budget, pods = evidence.name(self.budget), name_pods(self.pods, evidence)
@@ -163,8 +162,8 @@ class UnhealthyNodes(NodeStateDiagnosis):
         age = node_age(self.nodes, evidence)
         return self.key == NOT_READY and age is not None and 0 < age <= AGENT_SECONDS
 
-    def reason(self, evidence: Evidence) -> str:
-        return headline_about(self.nodes, TROUBLES[self.key].words, evidence)
+    def node_state(self, evidence: Evidence) -> str:
+        return TROUBLES[self.key].words
 
     def shared_reason(self, evidence: Evidence) -> str:
         return f"needs nodes that are {TROUBLES[self.key].words}"
@@ -240,8 +239,8 @@ class CordonedNodes(NodeStateDiagnosis):
         nodes = nodes_in(State.CORDONED, evidence)
         return cls(nodes) if nodes else None
 
-    def reason(self, evidence: Evidence) -> str:
-        return headline_about(self.nodes, "cordoned", evidence)
+    def node_state(self, evidence: Evidence) -> str:
+        return "cordoned"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         pods = (pod.pod for node in self.nodes for pod in evidence.cluster.nodes[node].pods)
@@ -275,8 +274,8 @@ class LeavingNodes(NodeStateDiagnosis):
         keys = (key for node in nodes for key in taint_keys(node, evidence) if key in LEAVING)
         return cls(nodes, tuple(dict.fromkeys(keys))) if nodes else None
 
-    def reason(self, evidence: Evidence) -> str:
-        return headline_about(self.nodes, "about to be removed", evidence)
+    def node_state(self, evidence: Evidence) -> str:
+        return "about to be removed"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         for key in self.keys[:2]:
@@ -329,8 +328,8 @@ class NoNetworkPlugin(NodeStateDiagnosis):
         """Return whether the pod may be what installs the plugin, which has left no trace yet."""
         return self._actor(evidence).program is None and self._needs_no_plugin(evidence)
 
-    def reason(self, evidence: Evidence) -> str:
-        return headline_about(self.nodes, "not ready for lack of a network plugin", evidence)
+    def node_state(self, evidence: Evidence) -> str:
+        return "not ready for lack of a network plugin"
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         yield f"The kubelet of {self.nodes[0]} reports that the network plugin (CNI) is not ready."
@@ -425,10 +424,13 @@ class StartupTaint(NodeStateDiagnosis):
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield self._need
 
-    def reason(self, evidence: Evidence) -> str:
+    def node_state(self, evidence: Evidence) -> str:
         agent = evidence.actor(self._need).name
         absent = ", which has no pod" if self._need.overdue and self._is_absent else ""
-        return headline_about(self.nodes, f"still waiting for {agent}{absent}", evidence)
+        return f"still waiting for {agent}{absent}"
+
+    def names_node_cause(self, evidence: Evidence) -> bool:
+        return False  # it names the agent, and not the taint
 
     def story(self, evidence: Evidence) -> Iterator[str]:
         actor, is_old = evidence.actor(self._need), self._need.overdue

@@ -120,6 +120,13 @@ class VolumeInZone(Diagnosis):
                 )
             yield from _immediate_class(cause.claim, evidence.snapshot)
 
+    def main_clause(self, evidence: Evidence) -> str:
+        return f"its volume is {self.place}"
+
+    def names_node_cause(self, evidence: Evidence) -> bool:
+        groups = evidence.funnel.left
+        return bool(groups) and obstacle(groups, evidence) == phrase(groups[0], evidence)
+
     @property
     def place(self) -> Place:
         """The location of the volume, such as a zone or a node."""

@@ -101,7 +101,9 @@ def _terminating(simulated: SimulatedMaintenance, live: LivePod, *, certain: boo
         return Story(f"pod {live.key} is never removed", (why,))
     if live.pod.holding_finalizers:
         unknown = "The controller that should remove the finalizer is not simulated."
-        return Story(f"if pod {live.key} keeps its finalizer", (why,), (unknown,))
+        return Story(
+            f"if pod {live.key} keeps its finalizer", (why,), (unknown,), is_conditional=True
+        )
     options, stop = plan.options, plan.timing.stop_seconds
     grace = options.grace_period_seconds or grace_period(live.pod)
     length, timeout = format_duration(grace), format_duration(options.timeout_seconds)
@@ -124,4 +126,5 @@ def _terminating(simulated: SimulatedMaintenance, live: LivePod, *, certain: boo
         f"if pod {live.key} takes more than {timeout} to stop",
         (f"Its grace period is {length}, which is only an upper limit.",),
         ("If you know how long pods really take to stop, add --stop-seconds.",),
+        is_conditional=True,
     )

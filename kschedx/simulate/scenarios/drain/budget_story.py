@@ -10,7 +10,7 @@ from kschedx.simulate.controllers.disruption import covered_pods, uncountable_po
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.drain.kubectl import BlockReason, UnevictedPod
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.pending_story import why_pending
+from kschedx.simulate.scenarios.drain.pending_story import stays_pending, why_pending
 from kschedx.simulate.scenarios.story import (
     Story,
     name_pods,
@@ -71,7 +71,9 @@ def _explain(simulated: SimulatedMaintenance, first: UnevictedPod, staying: str)
             sentences += (
                 [_not_ready(simulated, [live])] if live.node else why_pending(simulated, live)
             )
-        return Story(f"{name} {obstacle.cause}", tuple(sentences[:2]), tuple(sentences[2:]))
+        stays = stays_pending(simulated, live) if live and not live.node else ""
+        cause = f"{name} {obstacle.cause}"
+        return Story(cause, tuple(sentences[:2]), tuple(sentences[2:]), pending=stays)
     if why := _why_not_counted(simulated, first, covered):
         failed = "it is in SyncFailed, and " if uncountable_pods(world, key) else ""
         return Story(f"{name} cannot count its pods", (why, f"So {failed}{keeps}."))
@@ -86,8 +88,10 @@ def _explain(simulated: SimulatedMaintenance, first: UnevictedPod, staying: str)
         return Story(f"{name} waits for a pod that cannot be created", (needs, *refused))
     active = [live for live in covered if live.active]
     if pending := [live for live in active if not live.node]:
-        stays, *more = why_pending(simulated, min(pending, key=simulated.is_new))
-        return Story(f"{name} waits for a pod that stays Pending", (needs, stays), tuple(more))
+        live = min(pending, key=simulated.is_new)
+        why, *more = why_pending(simulated, live)
+        cause = f"{name} waits for a pod that stays Pending"
+        return Story(cause, (needs, why), tuple(more), pending=stays_pending(simulated, live))
     if unready := [live for live in active if not live.ready]:
         why_not = _not_ready(simulated, unready)
         return Story(f"{name} waits for a pod that is not Ready", (needs, why_not))

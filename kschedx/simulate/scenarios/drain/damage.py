@@ -120,7 +120,7 @@ def describe_loss(losing: Sequence[WorkloadReadiness]) -> str:
             "would lose Ready pods"
         )
     if first.kind == "Pod":
-        return f"pod {first.workload.removeprefix('Pod ')} would be gone for good"
+        return f"pod {first.key} would be gone for good"
     if not first.after:
         return f"{first.workload} would stay down"
     lost = first.before - first.after

@@ -296,6 +296,7 @@ class _Description:
             workload not in self.not_simulated,
             refusal is not None,
             workload.kind,
+            f"{workload.namespace}/{workload.name}",
         )
 
     def _came_back(self) -> Iterator[str]:

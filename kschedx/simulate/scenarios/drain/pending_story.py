@@ -2,13 +2,21 @@
 
 from collections.abc import Iterator
 
-from kschedx.api.words import as_sentence
 from kschedx.engine.causes.neighbours import SkewTooLarge
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import without_nodes
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.simulate.scenarios.story import describe_nodes, evidence_of
+
+
+def stays_pending(simulated: SimulatedMaintenance, live: LivePod) -> str:
+    """Return the words that begin the first sentence of `why_pending`. Alike pods share them."""
+    if not simulated.is_new(live):
+        return f"Pod {live.key} was already Pending"
+    has_name = live.ordinal is not None or live.key in simulated.world.initial.store.pods
+    name = live.key if has_name else f"a pod of {simulated.world.store.workload_of(live)}"
+    return f"After its eviction, {name} stays Pending"
 
 
 def why_pending(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[str]:
@@ -18,12 +26,7 @@ def why_pending(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[str]
     """
     world, plan = simulated.world, simulated.maintenance
     evidence = evidence_of(world, live)
-    name = f"a pod of {world.store.workload_of(live)}"
-    if live.ordinal is not None or live.key in world.initial.store.pods:
-        name = live.key
-    stays = as_sentence(f"after its eviction, {name} stays Pending")[:-1]
-    if not simulated.is_new(live):
-        stays = f"Pod {live.key} was already Pending"
+    stays = stays_pending(simulated, live)
     nodes = world.cluster.nodes
     drained = {n for n in plan.nodes if n in nodes and nodes[n].node.spec.unschedulable}
     if not simulated.is_new(live):  # an earlier cordon may be why it was Pending

@@ -21,7 +21,7 @@ from kschedx.simulate.scenarios.drain.damage import DrainDamage, describe_loss
 from kschedx.simulate.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
 from kschedx.simulate.scenarios.drain.local_data import zonal_pods
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.pending_story import why_pending
+from kschedx.simulate.scenarios.drain.pending_story import stays_pending, why_pending
 from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.simulate.scenarios.story import Story
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
@@ -157,7 +157,7 @@ class DrainTeller:
         evicted = f"It evicts {format_count(moved, 'pod')}"
         if run.unknown and all(each.kind == "Pod" for each in run.unknown):
             first = run.unknown[0]
-            cause = f"pod {first.workload.removeprefix('Pod ')} may not come back"
+            cause = f"pod {first.key} may not come back"
             return Story(cause, (f"{evicted}.", f"{first.reason}, but that is not checked.", delay))
         if run.unknown:
             names = few_names([each.workload for each in run.unknown])
@@ -225,11 +225,10 @@ class DrainTeller:
         cause = next(filter(story.fits_headline, both), by_force)
         first = (
             f"The drain of {left[0]} {'may get' if unsure else 'gets'} "
-            f"stuck{after_outcome(stuck.cause)}."
+            f"stuck{after_outcome(stuck.cause, is_conditional=stuck.is_conditional)}."
         )
         forced = f"After {timeout} the node is removed with its pods, whatever their budgets allow."
-        told = {sentence.partition(":")[0] for sentence in stuck.sentences[:2]}
-        lost = [each for each in self._why_lost(losing) if each.partition(":")[0] not in told]
+        lost = self._why_lost(losing, stuck.pending)
         return Story(cause, (first, *stuck.sentences[:2], forced), (*lost, *stuck.warnings))
 
     def _other_budgets(self, blocking: Iterable[str]) -> Iterator[str]:
@@ -262,10 +261,13 @@ class DrainTeller:
 
     # Pods that do not come back
 
-    def _why_lost(self, losing: Sequence[WorkloadReadiness]) -> Iterator[str]:
+    def _why_lost(self, losing: Sequence[WorkloadReadiness], told: str = "") -> Iterator[str]:
+        """Yield why workloads lose pods. `told` is the `Story.pending` of an earlier story."""
         if pending := next((each.pending[0] for each in losing if each.pending), None):
-            yield from why_pending(self._simulated, self._world.store.pods[pending])
-        if bare := [each.workload.removeprefix("Pod ") for each in losing if each.kind == "Pod"]:
+            live = self._world.store.pods[pending]
+            why, *more = why_pending(self._simulated, live)
+            yield from more if stays_pending(self._simulated, live) == told else (why, *more)
+        if bare := [each.key for each in losing if each.kind == "Pod"]:
             yield (
                 f"Nothing recreates {few_names(bare)}, "
                 f"which {agree(len(bare), 'has', 'have')} no controller."

@@ -199,7 +199,7 @@ class _Description:
         }
         stops = [e.node for e in self.events if e.code == "stopped" and e.pod.key == live.key]
         on_last = [pod for pod, node in holders.items() if stops and node == stops[-1]]
-        return tuple(self._name(pod) for pod in (on_last or sorted(holders)))
+        return tuple(on_last or sorted(holders))
 
     def _is_large_enough(self, name: str, live: LivePod) -> bool:
         """Whether the node could take the pod if it were empty."""
@@ -254,16 +254,16 @@ class _Description:
             yield Wait((new,), f"{what} ({refusal.message})")
         stuck = self.rollout.not_ready
         for live in stuck:
-            holders = () if live.node else self._holders(live)
-            waits_for = "room" if holders else "a node"
+            holders = thieves = () if live.node else self._holders(live)
+            waits_for = "room" if thieves else "a node"
             if live.terminating:
                 waits_for = f"the kubelet of {live.node}, which does not respond"
             elif live.node:
                 waits_for = "its containers to become Ready"
                 for volume in self.rollout.blocking_volumes(live):
                     waits_for = f"the volume of claim {self._name(volume.claim)}"
-                    holders = tuple(map(self._name, volume.pods))
-            yield Wait((self._name(live.key),), waits_for, holders)
+                    holders = volume.pods
+            yield Wait((self._name(live.key),), waits_for, tuple(map(self._name, holders)), thieves)
         if not stuck:
             return
         first, item = self._name(stuck[0].key), self.rollout.item

@@ -135,7 +135,7 @@ class RolloutFixProblem(FixProblem[Trial]):
     def _later_obstacles(self) -> Iterator[str]:
         for evidence in list(self._obstacles.values())[1:]:
             pod = evidence.pod.name if self.stuck.item.has_ordinals else "a later pod"
-            yield f"Even with that solved, {pod} would stay Pending: {cause_of(evidence)}."
+            yield f"Even with that solved, {pod} would stay Pending: {cause_of(evidence).text}."
 
     def rank(self, fix: Fix) -> tuple[int, ...]:
         """Put fixes last that stop halfway, and before them those that cost others or the pod."""

@@ -7,6 +7,7 @@ from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, field
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.cluster.clock import Seconds
+from kschedx.cluster.names import name_owner, relative_name
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
@@ -93,6 +94,8 @@ class Wait(Record):
     who: tuple[str, ...]
     waits_for: str
     held_by: tuple[str, ...] = ()
+    thieves: Hidden[tuple[str, ...]] = ()
+    """The keys of the pods in `held_by`, if they have taken the room that the rollout freed."""
 
     @published
     def message(self) -> str:
@@ -271,9 +274,8 @@ class NewPod(Record):
 
         Objects in `namespace` are named without their namespace.
         """
-        kind, _, key = self.like.partition(" ")
-        like, ended = (k.removeprefix(f"{namespace}/") for k in (key, self.at_end_of))
-        return f"if {kind} {like} gets one more pod when {ended} stops"
+        ended = relative_name(self.at_end_of, namespace)
+        return f"if {name_owner(self.owner, namespace)} gets one more pod when {ended} stops"
 
 
 class ArrivalSearch(Record):

@@ -5,16 +5,16 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.record import cached_property, replace
-from kschedx.api.words import agree, as_sentence, few_names, format_count
+from kschedx.api.words import agree, as_sentence, capitalized, few_names, format_count
 from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.daemon_pods import misspelled_selector
-from kschedx.cluster.names import relative_name
+from kschedx.cluster.names import name_owner, relative_name
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.rejections.funnel import Stage
-from kschedx.explain.rejections.funnel_rows import node_sentences, phrase
+from kschedx.explain.rejections.funnel_rows import node_sentences
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios import story
@@ -122,8 +122,7 @@ class RolloutTeller:
 
     def _other(self, key: str) -> str:
         if self._new_pod is not None and key == self._new_pod.pod:
-            kind, _, like = self._new_pod.like.partition(" ")
-            return f"a new pod of {kind} {self._name(like)}"
+            return f"a new pod of {name_owner(self._new_pod.owner, self._namespace)}"
         live = self._world.store.pods.get(key)
         if not (live and live.owner and workload_kind(live.owner.kind).has_anonymous_pods):
             return f"pod {self._name(key)}"
@@ -132,7 +131,7 @@ class RolloutTeller:
     def _subject(self, live: LivePod) -> str:
         """Name a pod at the start of a sentence, such as "Pod db-0" or "The new pod"."""
         name = self._rollout_pod(live)
-        return f"Pod {name}" if name == live.pod.name else f"{name[0].upper()}{name[1:]}"
+        return f"Pod {name}" if name == live.pod.name else capitalized(name)
 
     # Outcomes
 
@@ -297,10 +296,10 @@ class RolloutTeller:
         if evidence.attempt.winners:
             why = f"{stays} although it fits a node, because nothing makes the scheduler retry it."
             return Story(f"{name} is not scheduled", (why, self._wait()))
-        cause = story.cause_of(evidence)
+        found = story.cause_of(evidence)
+        cause, main = found.text, found.main_clause
         if not story.fits_headline(cause):
-            rule = cause.partition(", and ")[0]
-            short = rule if story.fits_headline(rule) else f"no node can take {name}"
+            short = main if story.fits_headline(main) else f"no node can take {name}"
             return Story(short, (f"{stays}: {cause}.", self._wait()))
         left = evidence.funnel.left
         if (
@@ -310,7 +309,7 @@ class RolloutTeller:
         ):
             amounts, *holder = node_sentences(left[0], evidence)
             sentences = [f"{stays}: {amounts}", *holder]
-        elif not left or (len(left) == 1 and phrase(left[0], evidence) in cause):
+        elif not left or (len(left) == 1 and found.names_node_cause):
             sentences = [f"{stays}."]
         else:
             sentences = [f"{stays}: {story.describe_nodes(left, evidence)}."]
@@ -325,8 +324,8 @@ class RolloutTeller:
 
         Only capacity that the rollout has freed counts.
         """
-        names = next((wait.held_by for wait in self._run.waits if wait.waits_for == "room"), ())
-        return list({t.pod: t for t in self._run.thieves if self._name(t.pod) in names}.values())
+        keys = next((wait.thieves for wait in self._run.waits if wait.thieves), ())
+        return list({t.pod: t for t in self._run.thieves if t.pod in keys}.values())
 
     def _taken(self, live: LivePod, thief: Thief) -> Story:
         """Return the summary of a rollout whose pod `live` stays Pending.

@@ -181,8 +181,8 @@ class Operators:
         """Return a sentence on who may still let the pod go, unseen by kschedx; empty if nobody."""
         if owner := self.unknown_owner(key):
             budget = f"Budget {key}" if self._has_several(blocked) else "The budget"
-            when = LIFTED_WHEN.get(owner.group, "")
-            return f"{budget} belongs to {owner}, whose operator is not simulated. {when}".strip()
+            unknown = f"{budget} belongs to {owner}, whose operator is not simulated."
+            return " ".join(filter(None, (unknown, LIFTED_WHEN.get(owner.group))))
         if mover := self.mover_of(key):
             return f"The operator may move the pod itself, because {mover} is running."
         of_blocked = self.managed_of(blocked) if self._world.snapshot.redacted else None
