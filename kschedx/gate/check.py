@@ -22,9 +22,10 @@ from kschedx.gate.rules.immutable_field import ImmutableField
 from kschedx.gate.rules.not_checked import NotChecked
 from kschedx.gate.rules.rule import CheckContext
 from kschedx.gate.rules.table import RULE, RULES, is_error
-from kschedx.gate.suspects import places_of
+from kschedx.gate.suspects import places_of, with_fields
 from kschedx.gate.targets import CHANGED, workloads_of
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.snapshot.files.field_path import ManifestField
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.files.unrendered import VARIABLE
 from kschedx.snapshot.snapshot import key_of
@@ -71,14 +72,37 @@ def run_rules(
 
         findings = (*findings, *check_runs(context))
     placed = (replace(f, place=f.place or places.get(f.object)) for f in findings)
-    return [_in_custom_resource(_unless_variable(f), applied) for f in placed], applied
+    pointed = [_in_custom_resource(finding, applied) for finding in placed]
+    pointed = _with_variables_doubted(pointed, delivery.manifests, _is_about_value)
+    return _with_variables_doubted(pointed, delivery.base, _is_refused_change), applied
 
 
-def _unless_variable(finding: Finding) -> Finding:
-    """Turn an error whose cause is a variable of Flux, such as a class's name, into a doubt."""
-    variable = VARIABLE.search(finding.label.replace(finding.object.name, ""))
-    is_about_value = RULE[finding.rule].stops_pods or finding.rule == ImmutableField.code
-    if variable is None or not is_about_value:
+def _is_refused_change(finding: Finding) -> bool:
+    return finding.rule == ImmutableField.code
+
+
+def _is_about_value(finding: Finding) -> bool:
+    return RULE[finding.rule].stops_pods or _is_refused_change(finding)
+
+
+def _with_variables_doubted(
+    findings: list[Finding], manifests: Manifests | None, applies: Callable[[Finding], bool]
+) -> list[Finding]:
+    """Turn the errors whose field at fault holds a variable of Flux into doubts."""
+    if manifests is None or not any(map(applies, findings)):
+        return findings
+    if not any(b"${" in text for text in (manifests.as_read or manifests).texts.values()):
+        return findings  # finding the fields takes a YAML parser
+    return [
+        _unless_variable(finding, located.field) if applies(finding) else finding
+        for finding, located in zip(findings, with_fields(findings, manifests), strict=True)
+    ]
+
+
+def _unless_variable(finding: Finding, field: ManifestField | None) -> Finding:
+    # Names that derive from the object's own name match each other, whatever its value is.
+    variable = field and VARIABLE.search(field.value.replace(finding.object.name, ""))
+    if not variable:
         return finding
     name, why = finding.object, f"it depends on {variable[0]}, which is not rendered"
     headline = f"{name} is not checked"

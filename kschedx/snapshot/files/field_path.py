@@ -41,3 +41,5 @@ class ManifestField(Record):
 
     It is 0 if `place` points to another file than the quoted text, as with --stdin-filename.
     """
+    value: Hidden[str] = ""
+    """The value if it is a scalar; else empty."""

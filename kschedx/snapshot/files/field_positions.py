@@ -226,7 +226,8 @@ class ManifestText:
         if len(text) > _MAX_PART:
             text, after = text[:_MAX_PART], "..."
         place = Source(self._name, number, start + 1)
-        return ManifestField(match.path.lstrip("."), place, template, before, text, after, number)
+        path, scalar = match.path.lstrip("."), value.scalar or ""
+        return ManifestField(path, place, template, before, text, after, number, scalar)
 
 
 def _objects(nodes: Iterable[_Node]) -> Iterator[_Node]:
