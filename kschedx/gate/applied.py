@@ -95,8 +95,9 @@ class Applied(Record, dict=True):
         return self.delivery.targets
 
     @property
-    def manifest_budgets(self) -> tuple[PodDisruptionBudget, ...]:
-        return tuple(self.delivery.manifests.objects.all(PodDisruptionBudget).values())
+    def manifest_budgets(self) -> set[ObjectName]:
+        budgets = self.delivery.manifests.objects.all(PodDisruptionBudget)
+        return set(map(ObjectName.of, budgets.values()))
 
     def pods(self, target: CheckTarget) -> list[LivePod]:
         if target.is_bare_pod:
@@ -136,7 +137,7 @@ class Applied(Record, dict=True):
 
     def _simulated(self, *changes: str) -> Iterator[CheckTarget]:
         """Yield the targets with these changes, unless their pods are refused or not simulated."""
-        for target in (checked for checked in self.targets if checked.change in changes):
+        for target in (each for each in self.targets if each.change in changes):
             if target.shown not in self.refused and not target.why_not_simulated:
                 yield target
 

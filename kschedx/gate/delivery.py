@@ -191,8 +191,8 @@ class Delivery(Record, dict=True):
         if names := list(map(str, self.seem_unchanged)):
             yield (
                 f"{join_names(names)} {agree(len(names), 'does', 'do')} not roll out: the snapshot "
-                f"has no environment variables, commands or probes, so only --base shows a change "
-                f"of them"
+                "has no environment variables, commands or probes, so only --base shows a change "
+                "of them"
             )
         for target in self._partly_known:
             policy = target.workload.pod_update_policy if target.workload else ""

@@ -60,11 +60,6 @@ class DiagnosedPod(Record, dict=True):
         return self.diagnosis.reason(self.evidence) or self.attempt.error
 
     @property
-    def shared_reason(self) -> str:
-        """Why the pod has no node, worded so that pods with the same cause get the same text."""
-        return self.diagnosis.shared_reason(self.evidence)
-
-    @property
     def suspects(self) -> tuple[Suspect, ...]:
         return of_diagnosis(self.diagnosis, self.evidence)
 

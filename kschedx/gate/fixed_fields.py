@@ -67,7 +67,7 @@ def refused_by_table(delivery: Delivery) -> Iterator[tuple[ObjectName, InvalidFi
             refused = list(_refusals(manifest, last, (stored, written), delivery))
         except RecursionError as error:
             raise KschedxError("nested-too-deep", f"{manifest.source}: nested too deep") from error
-        for invalid in {field.top_field: field for field in reversed(refused)}.values():
+        for invalid in {each.top_field: each for each in reversed(refused)}.values():
             name = name_of(manifest, delivery)
             yield name, _with_advice(invalid, name)
 
@@ -75,7 +75,7 @@ def refused_by_table(delivery: Delivery) -> Iterator[tuple[ObjectName, InvalidFi
 def name_of(manifest: BuiltInManifest, delivery: Delivery) -> ObjectName:
     """Return the name of a manifest, without a namespace if its kind has none."""
     served = served_kinds(delivery.applier.server.minor).items()
-    is_namespaced = all(is_served for (_, kind), is_served in served if kind == manifest.kind)
+    is_namespaced = all(namespaced for (_, kind), namespaced in served if kind == manifest.kind)
     return ObjectName(
         manifest.kind, manifest.item.namespace if is_namespaced else "", manifest.item.name
     )
@@ -146,7 +146,7 @@ def _is_judged_by_type(change: FieldChange, manifest: BuiltInManifest, delivery:
 def _dropped_versions(old: Value, new: Value) -> Iterator[InvalidField]:
     """Yield a refusal if a CustomResourceDefinition loses the version of its stored objects."""
     was, now = (value_at(definition, "spec.versions") for definition in (old, new))
-    names = [value_at(served, "name") for served in now] if isinstance(now, list) else []
+    names = [value_at(version, "name") for version in now] if isinstance(now, list) else []
     for version in was if names and isinstance(was, list) else ():
         if value_at(version, "storage") is True and (name := version.get("name")) not in names:
             remedy = "Keep it until its objects are migrated and status.storedVersions lacks it."

@@ -78,10 +78,8 @@ def check_alone(
     """Apply only these objects to the cluster `start`, and run the rules about new pods."""
     plane = context.applied.control_plane
     applier = Applier(start, manifests.written, plane.server)
-    of_resources = targets(
-        manifests, applier, filter(None, (change.target for change in resources))
-    )
-    delivery = Delivery(start, manifests, applier, of_resources, resources=resources)
+    all_targets = targets(manifests, applier, filter(None, (change.target for change in resources)))
+    delivery = Delivery(start, manifests, applier, all_targets, resources=resources)
     applied = apply(delivery, plane, with_fixes=context.applied.with_fixes)
     scopes = RuleScope.POD_CREATION, RuleScope.PLACEMENT
     rules = [rule for rule in context.rules if rule.scope in scopes]

@@ -184,7 +184,7 @@ class NewPods(Record, dict=True):
             suspects=fields,
             amount=missing,
             effect=effect,
-            cause=(first.shared_reason, *lines),
+            cause=(first.diagnosis.shared_reason(first.evidence), *lines),
         )
 
     def _takes_room(self, shortage: Shortage, checked: CheckTarget) -> bool:

@@ -176,7 +176,7 @@ class _Planner:
         if len(different) > MAX_STAGES:
             left_out.append(f"only {MAX_STAGES} of its different pods were simulated")
         first = islice(different.values(), MAX_STAGES)
-        stages = tuple(self._planned(change, empty, first_stage) for first_stage in first)
+        stages = tuple(self._planned(change, empty, stage) for stage in first)
         more = f" (and {len(left_out) - 1} more)" if left_out[1:] else ""
         return replace(change, stages=stages, gap="".join(left_out[:1]) + more)
 

@@ -23,14 +23,10 @@ def refused_fields(
 
     Without `certain`, yield those that it may or may not reject instead.
     """
-    for target in delivery.targets if certain else ():
-        yield from ((target.shown, invalid) for invalid in target.refused)
-    yield from (
-        (change.shown, change.refused)
-        for change in delivery.resources
-        if change.refused and certain
-    )
-    yield from refused_by_table(delivery) if certain else ()
+    if certain:
+        yield from ((t.shown, invalid) for t in delivery.targets for invalid in t.refused)
+        yield from ((each.shown, each.refused) for each in delivery.resources if each.refused)
+        yield from refused_by_table(delivery)
     hook_rules = delivery.manifests.hook_rules
     for item in delivery.manifests.items:
         if not isinstance(item, WITH_PODS) and not hook_rules.events(item):

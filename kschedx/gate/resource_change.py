@@ -145,28 +145,23 @@ def limits(changes: Sequence[ResourceChange], failing: Collection[ObjectName]) -
     """Yield notes on how rollouts are known, and on what the verdicts that pass do not cover."""
     if read := [str(change.shown) for change in changes if change.is_rolled_by_source]:
         yield f"the rollout of {join_names(read)} is known only from the operator's source"
-    for resource_change in (change for change in changes if change.removed):
-        yield (
-            f"the removal of {few_names(resource_change.removed)} from "
-            f"{resource_change.shown} is not simulated"
-        )
+    for change in (each for each in changes if each.removed):
+        yield f"the removal of {few_names(change.removed)} from {change.shown} is not simulated"
     changes = [change for change in changes if change.shown not in failing]
-    for resource_change in (change for change in changes if change.suspension):
+    for change in (each for each in changes if each.suspension):
         yield (
-            f"{resource_change.shown} has {resource_change.suspension}, "
-            "and the pods that this stops are not checked"
+            f"{change.shown} has {change.suspension}, and the pods that this stops are not checked"
         )
     new = [change for change in changes if change.is_new]
     if new:
         names = join_names([str(change.shown) for change in new])
         yield f"for {names}, volumes and whatever the operator adds to the pods are not checked"
     left_out: dict[str, list[str]] = {}
-    for resource_change in new:
-        left_out.setdefault(Place(resource_change.written[0]).rules.left_out, []).append(
-            str(resource_change.shown)
-        )
+    for change in new:
+        if what := Place(change.written[0]).rules.left_out:
+            left_out.setdefault(what, []).append(str(change.shown))
     for what, owners in left_out.items():
-        yield from [f"also not checked for {join_names(owners)}: {what}"] if what else ()
+        yield f"also not checked for {join_names(owners)}: {what}"
     if more := [str(change.shown) for change in changes if change.adds_pods and change not in new]:
         yield f"the volumes of the added pods of {join_names(more)} are not checked"
     same = [

@@ -21,8 +21,7 @@ _MAX_CONTESTED_NODES: Final = 30
 
 def is_bystander(world: World, live: LivePod) -> bool:
     """Return whether a pod was Pending, and shares no workload or budget with the subject."""
-    first = world.initial.store.pods.get(live.key)
-    if first is None or first.uid != live.uid or first.node:
+    if not world.initial.has(live) or world.initial.store.pods[live.key].node:
         return False
     budgets = world.initial.budgets
     covered = (pod for key in budgets.of(live.pod) for pod in world.initial.covered_pods(key))

@@ -152,12 +152,9 @@ class Simulation:
             world.watched.add(owner)
             world.set_workload(item)
             world.dirty[owner] = None
-            for replica_set in world.store.replica_sets_of(
-                owner
-            ):  # it may still lack a refused pod
-                stored = world.store.workloads.get(
-                    replica_set
-                )  # an operator's may not have been read
+            # Its ReplicaSet may still lack a refused pod. An operator's may not have been read.
+            for replica_set in world.store.replica_sets_of(owner):
+                stored = world.store.workloads.get(replica_set)
                 if stored is not None and without_hash(stored.template) == item.template:
                     world.dirty[replica_set] = None
             reconcile(world)

@@ -93,12 +93,16 @@ class ObjectStore:
                 self._operators[member] = owner
         self._top_owner_cache.clear()
 
+    def owner_of(self, owner: Owner) -> Owner | None:
+        """Return the controller that a stored workload names, even if that one is not stored."""
+        item = self.workloads.get(owner)
+        return None if item is None else owner_of(item.metadata)
+
     def parent_of(self, owner: Owner) -> Owner | None:
         """Return the stored workload that controls `owner`; None if there is none."""
         if owner in self._operators:
             return self._operators[owner]
-        item = self.workloads.get(owner)
-        parent = owner_of(item.metadata) if item is not None else None
+        parent = self.owner_of(owner)
         stored = self.workloads.get(parent) if parent is not None else None
         return parent if stored is not None and not stored.members else None
 

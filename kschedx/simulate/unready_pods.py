@@ -48,18 +48,18 @@ class UnreadyPods:
         for live in pods:
             if live.active:
                 self._classify(live)
-        own_fault = [live for live in self.failing.values() if not self._is_fault_of_node(live)]
+        at_fault = [live for live in self.failing.values() if not self._is_fault_of_node(live)]
         self._by_workload: dict[Owner | None, list[LivePod]] = {}
-        for live in own_fault:
+        for live in at_fault:
             self._by_workload.setdefault(store.workload_of(live), []).append(live)
-        self._revisions = {(live.owner, live.revision) for live in own_fault}
+        self._revisions = {(live.owner, live.revision) for live in at_fault}
         self.broken = {
             revision
             for revision in self._revisions
             if revision[0] and not self._has_ready_pod(revision)
         }
         """The revisions that have a failing pod, and no Ready one."""
-        lasting = (live for live in own_fault if live.key not in self.young)
+        lasting = (live for live in at_fault if live.key not in self.young)
         self._long_broken = self.broken & {(live.owner, live.revision) for live in lasting}
 
     def _classify(self, live: LivePod) -> None:

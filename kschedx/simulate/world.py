@@ -20,7 +20,7 @@ from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import release_devices, with_claims
-from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import QuotaRefusal
@@ -220,8 +220,7 @@ class World:
         The controller has `existing` pods and wants `missing` more. Pods beyond the limit are only
         counted, in `unsimulated_pods`.
         """
-        item = self.store.workloads.get(owner)
-        parent = owner_of(item.metadata) if item is not None else None
+        parent = self.store.owner_of(owner)
         siblings = self.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
         before = sum(map(self.initial.count_active, siblings))
         count = min(missing, max(MAX_PODS_PER_CONTROLLER, before) - existing)

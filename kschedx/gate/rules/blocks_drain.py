@@ -9,7 +9,7 @@ from typing import Final
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record
 from kschedx.api.words import agree, few_names, format_count
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Scalable, Workload
@@ -104,7 +104,7 @@ class BlocksDrain(CheckRule):
         """
         budgets = applied.with_non_workloads.all(PodDisruptionBudget)
         index = BudgetIndex(budgets, ())
-        in_manifests = {ObjectName.of(budget) for budget in applied.manifest_budgets}
+        in_manifests = applied.manifest_budgets
         hooks = applied.delivery.manifests.hooks
         items = {target.shown: target.item for target in applied.targets}
         items |= {ObjectName.of(hook.item): hook.item for hook in hooks}
@@ -151,7 +151,7 @@ class BlocksDrain(CheckRule):
         for node in fullest_first[:MAX_DRAINED_NODES]:
             run = drains.run(node)
             stay = [pod for pod in run.blocked if key in pod.budgets]
-            if stay and run.outcome is DrainOutcome.STUCK:
+            if stay and node in drains.stories:
                 blocked[node] = stay
         if not blocked:
             return
@@ -211,7 +211,7 @@ def _budgets(applied: Applied) -> dict[str, _Budget]:
         if isinstance(item, Pod | Scalable) and replicas_of(item):
             for key in index.of(_pod_like(item)):
                 covered.setdefault(key, []).append(item)
-    in_manifests = {ObjectName.of(budget) for budget in applied.manifest_budgets}
+    in_manifests = applied.manifest_budgets
     budgets = {}
     for key, workloads in covered.items():
         of_manifests = [targets[o] for item in workloads if (o := Owner.of(item)) in targets]
@@ -237,7 +237,7 @@ class _Drains:
         self._applied = applied
         self._runs: dict[str, DrainRun] = {}
         self.stories: dict[str, Story] = {}
-        """For each node whose drain gets stuck, the explanation of `simulate-drain`."""
+        """For each node whose drain is sure to get stuck, the explanation of `simulate-drain`."""
 
     def pods_over_allowance(self, budget: _Budget) -> Counter[str]:
         """Count the pods that the disruption budget covers on each node.
@@ -262,8 +262,6 @@ class _Drains:
             plan = Maintenance(self._applied.control_plane, self._applied.after, (node,), _OPTIONS)
             simulated = plan.simulate()
             run = self._runs[node] = describe(simulated)
-            if run.outcome is DrainOutcome.STUCK and may_be_lifted(simulated):
-                run = self._runs[node] = replace(run, outcome=DrainOutcome.AT_RISK)
-            if run.outcome is DrainOutcome.STUCK:
+            if run.outcome is DrainOutcome.STUCK and not may_be_lifted(simulated):
                 self.stories[node] = DrainTeller(simulated, run).story(run.outcome)
         return self._runs[node]

@@ -4,7 +4,6 @@ from collections.abc import Iterator
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.cluster.ownership import owner_of
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import ARGO_CD
@@ -40,7 +39,7 @@ class PodsNotCreated(CheckRule):
         for index, finding in enumerate(sorted(refused, key=lambda finding: finding.order)):
             target = searched.pop(finding.object, None) if index < MAX_FIX_SEARCHES else None
             yield finding if target is None else replace(finding, fixes=_fixes(target, applied))
-        yield from self._existing_hooks(context.applied.delivery)
+        yield from self._existing_hooks(applied.delivery)
 
     def _invalid_pods(self, applied: Applied) -> Iterator[Finding]:
         """Report pods that the API server rejects no matter which other pods exist."""
@@ -77,9 +76,7 @@ class PodsNotCreated(CheckRule):
                     about="quota",
                 )
             for owner, why in sorted(world.blocked.reasons.items()):
-                item = world.store.workloads.get(owner)
-                parent = owner_of(item.metadata) if item is not None else None
-                if target.owner in (owner, parent):
+                if target.owner in (owner, world.store.owner_of(owner)):
                     missing = wanted_pods(applied, target) - len(applied.pods(target))
                     wanted, noun = counted_pods(applied, target, applied.pods(target))
                     effect = f"{part_of(missing, wanted, noun)} cannot be created"

@@ -10,6 +10,7 @@ from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.simulate.events import SimulationEvent
+from kschedx.simulate.scenarios.story import broken_budgets
 
 
 class Preempts(CheckRule):
@@ -43,9 +44,8 @@ class Preempts(CheckRule):
                 preemptions.setdefault(target.shown, []).append(event)
         for name, events in preemptions.items():
             nodes = {victim: e.node for e in events for victim in e.facts["victims"]}
-            budgets = sorted({budget for e in events for budget in e.facts["budgets"]})
             notes = []
-            if budgets:
+            if budgets := broken_budgets(events):
                 noun = agree(len(budgets), "budget", "budgets")
                 notes.append(f"That breaks the disruption {noun} {join_names(budgets)}.")
             if not applied.with_non_workloads.read(PodDisruptionBudget):

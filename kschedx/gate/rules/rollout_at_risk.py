@@ -65,8 +65,8 @@ class RolloutAtRisk(CheckRule):
             name, is_running = target.shown, target.change == SAME and applied.pods(target)
             if target.rollable is None or not is_running or name in applied.refused:
                 continue
-            found = plane.refusals.of(target.item, admission, target.owner)
-            if refusal := next((certain for certain in found if certain.is_certain), None):
+            refusals = plane.refusals.of(target.item, admission, target.owner)
+            if refusal := next((each for each in refusals if each.is_certain), None):
                 yield Finding(
                     self.code,
                     name,

@@ -83,7 +83,7 @@ class _Description:
             )
             for each in simulated.drained
         )
-        blocked = [each for node in simulated.drained for each in node.blocked]
+        blocked = simulated.all_blocked
         return DrainRun(
             outcome=self._outcome(),
             seconds=max((step.at for step in simulated.steps), default=0),
@@ -151,8 +151,7 @@ class _Description:
             if key in self.world.store.pods:
                 pod = self.world.store.pods[key].pod
                 missing.update(dict.fromkeys(index.of(pod), f"{key} is not checked: {why}"))
-        stopped = [b for node in self.simulated.drained for b in node.blocked]
-        stopped = [blocked for blocked in stopped if blocked.pod.node == self.simulated.stopped_at]
+        stopped = [b for b in self.simulated.all_blocked if b.pod.node == self.simulated.stopped_at]
         if any(blocked.why is not BlockReason.BUDGET for blocked in stopped):
             return ()
         budgets = dict.fromkeys(blocked.budgets[0] for blocked in stopped)
@@ -317,10 +316,9 @@ class _Description:
         events = (event for event in self.world.events if event.code == "eviction-refused")
         by_pod = {event.pod.uid or event.pod.key: event.facts["budgets"] for event in events}
         refused = Counter[str](key for budgets in by_pod.values() for key in budgets)
-        for node in self.simulated.drained:
-            for blocked in node.blocked:
-                if blocked.why is BlockReason.SEVERAL_BUDGETS:
-                    refused.update(blocked.budgets)
+        for blocked in self.simulated.all_blocked:
+            if blocked.why is BlockReason.SEVERAL_BUDGETS:
+                refused.update(blocked.budgets)
         for key, count in sorted(refused.items(), key=lambda item: (-item[1], item[0])):
             budget = self.world.snapshot.all(PodDisruptionBudget)[key]
             pods = self.world.initial.covered_pods(key)

@@ -259,6 +259,11 @@ class SimulatedMaintenance(Record, dict=True):
             node.blocked, key=lambda each: (each.why is BlockReason.TERMINATING) != node.out_of_time
         )
 
+    @property
+    def all_blocked(self) -> list[UnevictedPod]:
+        """The pods that stay on any of the drained nodes."""
+        return [each for node in self.drained for each in node.blocked]
+
     def never_allows(self, key: str, blocked: LivePod) -> bool:
         """Whether the budget `key` keeps the pod even if all other pods are Ready."""
         if self.operators.governs(key):

@@ -38,7 +38,7 @@ def why_pending(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[str]
     groups = without_nodes(groups, funnel.foreign) or groups
     if groups:
         yield f"{stays}: {describe_nodes(groups, evidence)}.{_volume_zone(evidence)}"
-    elif evidence.funnel.groups:
+    elif funnel.groups:
         yield f"{stays}: no other node is left."
     elif not evidence.attempt.winners:
         from kschedx.explain.diagnoses.table import diagnose

@@ -141,7 +141,7 @@ class Remedies(Record):
 
     def add_needed_options(self) -> Iterator[DrainTrial]:
         """Add the kubectl drain options, such as --force, that the blocked pods require."""
-        here = [each for node in self.simulated.drained for each in node.blocked]
+        here = self.simulated.all_blocked
         needed = {each.why: NEEDED_OPTION[each.why] for each in here if each.why in NEEDED_OPTION}
         if self.blocked.why not in needed:
             return

@@ -101,7 +101,7 @@ def with_needed_options(run: SimulatedMaintenance) -> SimulatedMaintenance:
     """Return the drain as it goes once kubectl has the options without which it refuses a node."""
     while run.blocked and run.blocked[0].why in NEEDED_OPTION:
         plan = run.maintenance
-        options = plan.options.accepting({b.why for node in run.drained for b in node.blocked})
+        options = plan.options.accepting({each.why for each in run.all_blocked})
         if options == plan.options:  # the pod of a DaemonSet that is gone needs --force
             break
         run = replace(plan, options=options).simulate(run.choices.repeat())

@@ -8,7 +8,7 @@ from typing import Final
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.words import after_outcome, agree, as_sentence, few_names, format_count
+from kschedx.api.words import after_outcome, agree, as_sentence, few_names, format_count, join_all
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.ownership import KRUISE_DAEMON_SET, is_one_per_node
 from kschedx.cluster.placement import ZONE, tolerated
@@ -235,12 +235,12 @@ class DrainTeller:
         """Yield a sentence that names the blocking budgets which the story does not name."""
         told = self._blocked[0].budgets if self._blocked else ()
         if others := sorted(set(blocking).difference(told)):
-            *names, last = others[:_MAX_BUDGETS]
+            names = others[:_MAX_BUDGETS]
             if rest := others[_MAX_BUDGETS:]:
-                names, last = [*names, last], f"{len(rest)} more"
-            listed = f"s {', '.join(names)} and {last}" if names else f" {last}"
+                names.append(f"{len(rest)} more")
+            noun = agree(len(others), "PodDisruptionBudget", "PodDisruptionBudgets")
             yield (
-                f"PodDisruptionBudget{listed} also {agree(len(others), 'blocks', 'block')} "
+                f"{noun} {join_all(names)} also {agree(len(others), 'blocks', 'block')} "
                 f"the {self._what}."
             )
 

@@ -33,7 +33,6 @@ from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import why_not_simulated
-from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.rollout.new_pods import ExtraPods
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
@@ -103,17 +102,17 @@ class CapacityProof:
 
         This assumes that the new pods have the same scheduling requirements as the old ones.
         """
-        pods = self._pods_of(item)
+        owner = Owner.of(item)
+        pods = [live for live in self._state.store.pods_of_workload(owner) if not live.terminal]
         if not self._certain or not pods or not item.has_simple_rollout or why_not_simulated(item):
             return False
-        if any(self._refusals.of(item, self._admission)) or self._actors.doubt(Owner.of(item)):
+        if any(self._refusals.of(item, self._admission)) or self._actors.doubt(owner):
             return False
         by_node: dict[str, list[PodView]] = {}
         for live in pods:
             by_node.setdefault(live.node, []).append(live.view)
         if any(True for live in pods for _ in disks_of(live.pod, self._state.snapshot)):
             return False  # a replacement may have to wait for the volume
-        owner = Owner.of(item)
         rivals = [rival for rival in self._competitors if rival.workload != owner]
         return (
             len(pods) == item.desired_pods
@@ -123,10 +122,6 @@ class CapacityProof:
             )
             and self._can_surge(item.surge_pods, pods[0].view)
         )
-
-    def _pods_of(self, item: Rollable) -> list[LivePod]:
-        pods = self._state.store.pods_of_workload(Owner.of(item))
-        return [live for live in pods if not live.terminal]
 
     def _keeps_capacity(
         self, name: str, pods: Sequence[PodView], rivals: Sequence[_CompetingPod]

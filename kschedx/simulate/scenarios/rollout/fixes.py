@@ -357,7 +357,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         hard = [rule for rule in spec.topology_spread_constraints if is_hard(rule)]
         affinity = spec.affinity.pod_anti_affinity if spec.affinity is not None else None
         apart = affinity.required if affinity is not None else ()
-        own_revision = [
+        by_revision = [
             CountOwnRevision(rule.topology_key, label, apart=apart_from)
             for rules, apart_from in ((hard, False), (apart, True))
             for rule in rules
@@ -366,12 +366,12 @@ class RolloutFixProblem(FixProblem[Trial]):
         honor = [
             HonorTaints(rule.topology_key) for rule in hard if rule.node_taints_policy != "Honor"
         ]
-        yield from (tuple(dict.fromkeys(edits)) for edits in (own_revision, honor) if edits)
+        yield from (tuple(dict.fromkeys(edits)) for edits in (by_revision, honor) if edits)
 
     def _priority_edits(self) -> Iterator[Edits]:
         """Yield an edit that raises the workload's priority just above that of competing pods."""
         live = self.stuck.worst.world.store.pods.values()
-        own_pods = {
+        workload_pods = {
             each.key: each.view for each in live if self.stuck.belongs_to_workload(each.owner)
         }
         cluster = self.stuck.cluster
@@ -386,13 +386,15 @@ class RolloutFixProblem(FixProblem[Trial]):
         if not rivals:
             return
         # Pods that have the priority already may lack the right to preempt: the class gives it.
-        value = max([max(rivals) + 1, *(pod.priority for pod in own_pods.values())])
+        value = max([max(rivals) + 1, *(pod.priority for pod in workload_pods.values())])
         if value > MAX_USER_PRIORITY:
             codes = (RaisePriority.code,)
             reason = f"a waiting pod has priority {value - 1}, the highest that a class can have"
             self.failed[codes] = FailedEdits(codes, "use a higher PriorityClass", reason)
             return
-        never = any(pod.pod.spec.preemption_policy == PREEMPT_NEVER for pod in own_pods.values())
+        never = any(
+            pod.pod.spec.preemption_policy == PREEMPT_NEVER for pod in workload_pods.values()
+        )
         yield ((AllowPreemption if never else RaisePriority)(value, ""),)
 
     def _hold_edits(self) -> Iterator[Edits]:

@@ -16,7 +16,7 @@ from kschedx.api.pod import Pod, PodStatus
 from kschedx.api.record import replace
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.ownership import ONE_PER_NODE, Owner, owner_of
+from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.rules import Rules
@@ -64,8 +64,7 @@ def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
         has_claim = any(volume.persistent_volume_claim for volume in live.pod.spec.volumes)
         if owner.kind not in ONE_PER_NODE and not has_claim:
             # The pods of a ReplicaSet count for the Deployment that controls it.
-            item = state.store.workloads.get(owner)
-            workload = (owner_of(item.metadata) if item is not None else None) or owner
+            workload = state.store.owner_of(owner) or owner
             pod = _make_extra_pod(live, workload, state)
             if not _may_get_node(pod, control_plane, state.cluster):
                 extra.setdefault(workload, pod)
@@ -113,17 +112,16 @@ def search_blocking_pod(
     extra = {owner: pod for owner, pod in extra.items() if owner not in owners}
     harmful, complete = _HarmfulPodSearch(simulated).search(extra) if extra else ([], True)
     complete = complete and len(harmful) <= MAX_SIMULATED_CASES
-    runs = 0
-    for workload, stopping in harmful[:MAX_SIMULATED_CASES]:
+    cases = harmful[:MAX_SIMULATED_CASES]
+    for runs, (workload, stopping) in enumerate(cases, 1):
         pod = extra[workload]
         run = replace(simulated.rollout, arrivals={stopping: pod.pod}).simulate()
-        runs += 1
         if not run.succeeds and run.world.settled and not run.world.not_checked:
             needs = format_requests(pod.requests)
             new = NewPod(pod.key, str(workload), stopping, pod.priority, needs, workload)
             result = ArrivalSearch(len(extra), runs, complete=False, bound=MAX_SIMULATED_CASES)
             return result, new, run
-    result = ArrivalSearch(len(extra), runs, complete=complete, bound=MAX_SIMULATED_CASES)
+    result = ArrivalSearch(len(extra), len(cases), complete=complete, bound=MAX_SIMULATED_CASES)
     return result, None, simulated
 
 
