@@ -75,6 +75,19 @@ def test_error_that_a_variable_causes_is_not_checked(check):
     ]
 
 
+def test_variable_outside_the_field_at_fault_does_not_excuse_an_error(check):
+    volumes = [{"name": "data", "persistentVolumeClaim": {"claimName": "${APP}-data"}}]
+    spec = {**SIZE, "resources": {"requests": {"storage": "1Gi"}}, "storageClassName": "missing"}
+    claim = document(
+        "v1", "PersistentVolumeClaim", {"name": "${APP}-data", "namespace": "prod"}, spec=spec
+    )
+    text = workload("Deployment", "web", 1, "1", volumes=volumes) + claim
+
+    report = check({"new/a.yaml": text, "cluster": node("a")}, "-f cluster --complete")
+
+    assert rules(report) == ["claim-unusable"]
+
+
 def test_variable_in_an_immutable_field_is_not_checked(check):
     def service(address: str) -> str:
         return document(
