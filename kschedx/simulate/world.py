@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable
 from functools import partial
-from typing import Any, Final
+from typing import Any, ClassVar, Final
 
 from kschedx.api.devices import ResourceClaimTemplate
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, PodCondition
-from kschedx.api.record import cached_property, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.attachments import holds_volumes
@@ -49,7 +49,6 @@ from kschedx.simulate.events import (
 )
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import RACING_KINDS, Choices, Race
-from kschedx.simulate.scheduling_policy import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -59,12 +58,30 @@ MIN_REPORTED_BACKOFF_SECONDS: Final = 10
 A controller backs off when a ResourceQuota rejects its pods. Only the time from when quota becomes
 free until the next retry counts.
 """
-MAX_PODS_PER_CONTROLLER: Final = 1000
-"""Maximum number of pods that are simulated for one controller.
 
-A manifest may ask for two billion replicas, so pods beyond the limit are only counted. If the
-controller already has more pods in the snapshot, that number is the limit instead.
-"""
+
+class SchedulingPolicy(Record):
+    """Hooks that control how the simulated scheduler reacts to pod changes.
+
+    They are called when a pod leaves a node or is assigned to one. This base class behaves like the
+    real scheduler.
+    """
+
+    name: ClassVar[str] = "today"
+
+    def rank(self, world: World, pod: PodView) -> int:
+        """Return the pod's queue rank. Lower ranks are scheduled first, regardless of priority."""
+        return 0
+
+    def on_removed(self, world: World, live: LivePod) -> None:
+        """React to a pod that has left its node. By default, retry the pending pods."""
+        world.wake(live)
+
+    def on_assumed(self, world: World, live: LivePod) -> None:
+        """React to a pod that has been assigned to a node. By default, do nothing."""
+
+
+DEFAULT_POLICY: Final = SchedulingPolicy()
 
 
 class World:
@@ -214,19 +231,6 @@ class World:
         """Whether the workload `owner` exists in the simulation, so that its controller runs."""
         return self.store.top_owner(owner) in self.store.workloads
 
-    def cap_pods_to_create(self, owner: Owner, existing: int, missing: int) -> int:
-        """Return how many pods to create for a controller, without exceeding its pod limit.
-
-        The controller has `existing` pods and wants `missing` more. Pods beyond the limit are only
-        counted, in `unsimulated_pods`.
-        """
-        parent = self.store.owner_of(owner)
-        siblings = self.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
-        before = sum(map(self.initial.count_active, siblings))
-        count = min(missing, max(MAX_PODS_PER_CONTROLLER, before) - existing)
-        self.unsimulated_pods[owner] = missing - count
-        return count
-
     def count_unsimulated_pods(self, owner: Owner) -> int:
         return sum(
             self.unsimulated_pods.get(member, 0) for member in self.store.with_replica_sets(owner)
@@ -285,22 +289,6 @@ class World:
         """Whether the cluster is idle, apart from retries by clients such as kubectl."""
         no_retry_due = self.queue.next_event_at(self.pods_changed_at) is None
         return no_retry_due and self.event_queue.has_only_client_events
-
-    def resync_when_available(
-        self, owner: Owner, pods: Iterable[LivePod], min_ready_seconds: int
-    ) -> None:
-        """Schedule a sync of the workload for the time when its next pod becomes available.
-
-        A pod becomes available once it has been ready for `min_ready_seconds`.
-        """
-        if not min_ready_seconds:
-            return
-        times = [
-            live.ready_since + min_ready_seconds for live in pods if live.ready_since is not None
-        ]
-        due = [time for time in times if time > self.now]
-        if due:
-            self.event_queue.add(min(due), RESYNC, owner)
 
     # Pods
 

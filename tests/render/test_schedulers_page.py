@@ -21,7 +21,7 @@ from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.report import RolloutRun
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
-from kschedx.simulate.scheduling_policy import DEFAULT_POLICY, SchedulingPolicy
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy
 from tests.loading import load
 
 PAGE: Final = Path(__file__).parents[2] / "docs" / "schedulers.md"

@@ -24,7 +24,7 @@ from kschedx.simulate.scenarios.drain.maintenance import (
 from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout
-from kschedx.simulate.scheduling_policy import DEFAULT_POLICY, SchedulingPolicy
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.builders import setup as setup_of

@@ -19,7 +19,7 @@ from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
-from kschedx.simulate.scheduling_policy import SchedulingPolicy
+from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.conftest import conditional_law

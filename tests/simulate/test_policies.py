@@ -16,7 +16,7 @@ from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
-from kschedx.simulate.scheduling_policy import SchedulingPolicy
+from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     cluster,

@@ -20,6 +20,7 @@ from kschedx.api.workloads.kruise import PREPARING_DELETE, PREPARING_UPDATE, REP
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
+from kschedx.simulate.controllers.controller import cap_pods_to_create, resync_when_available
 from kschedx.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.simulate.controllers.facts import Basis, OutsideWait
 from kschedx.simulate.controllers.kruise import (
@@ -154,7 +155,7 @@ class CloneSetController(RevisionController[CloneSet]):
         scaled = self._grow(plan, len(pods)) if plan.missing else self._shrink(plan, pods, counted)
         if not scaled and item.replaces_pods and not item.paused:
             self._update(plan, pods, counted, revisions)
-        world.resync_when_available(self.owner, pods, item.min_ready_seconds)
+        resync_when_available(world, self.owner, pods, item.min_ready_seconds)
 
     def _count(self, live: LivePod, *, new: bool) -> CountedPod:
         if lifecycle_state(self.world, live) == PREPARING_DELETE:
@@ -172,7 +173,7 @@ class CloneSetController(RevisionController[CloneSet]):
         assert self.revisions is not None
         revisions, names = self.revisions, self._names()
         created = False
-        for number in range(self.world.cap_pods_to_create(self.owner, existing, plan.create)):
+        for number in range(cap_pods_to_create(self.world, self.owner, existing, plan.create)):
             revision = revisions.current if number < plan.missing_old else revisions.update
             name = next(names)
             if f"{self.owner.namespace}/{name}" in self.world.store.pods:

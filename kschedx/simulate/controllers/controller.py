@@ -6,7 +6,7 @@ simulation are in `api/workloads/workload.py`.
 
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import ClassVar, Generic, TypeVar, cast
+from typing import ClassVar, Final, Generic, TypeVar, cast
 
 from kschedx.api.pod import PodTemplate
 from kschedx.api.record import Record
@@ -15,10 +15,17 @@ from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.facts import Basis, OutsideWait, StrategyStep
 from kschedx.simulate.controllers.templates import pod_from_template, pod_suffix
+from kschedx.simulate.events import RESYNC
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 W = TypeVar("W", bound=Workload)
+MAX_PODS_PER_CONTROLLER: Final = 1000
+"""Maximum number of pods that are simulated for one controller.
+
+A manifest may ask for two billion replicas, so pods beyond the limit are only counted. If the
+controller already has more pods in the snapshot, that number is the limit instead.
+"""
 
 
 class MissedDeadline(Record):
@@ -157,3 +164,32 @@ class Controller(ABC, Generic[W]):
     def abort(self) -> None:
         """Abort the update, so that the old pods return."""
         raise NotImplementedError
+
+
+def cap_pods_to_create(world: World, owner: Owner, existing: int, missing: int) -> int:
+    """Return how many pods to create for a controller, without exceeding its pod limit.
+
+    The controller has `existing` pods and wants `missing` more. Pods beyond the limit are only
+    counted, in `World.unsimulated_pods`.
+    """
+    parent = world.store.owner_of(owner)
+    siblings = world.initial.store.replica_sets_of(parent) if parent is not None else (owner,)
+    before = sum(map(world.initial.count_active, siblings))
+    count = min(missing, max(MAX_PODS_PER_CONTROLLER, before) - existing)
+    world.unsimulated_pods[owner] = missing - count
+    return count
+
+
+def resync_when_available(
+    world: World, owner: Owner, pods: Iterable[LivePod], min_ready_seconds: int
+) -> None:
+    """Schedule a sync of the workload for the time when its next pod becomes available.
+
+    A pod becomes available once it has been ready for `min_ready_seconds`.
+    """
+    if not min_ready_seconds:
+        return
+    times = [live.ready_since + min_ready_seconds for live in pods if live.ready_since is not None]
+    due = [time for time in times if time > world.now]
+    if due:
+        world.event_queue.add(min(due), RESYNC, owner)

@@ -21,6 +21,7 @@ from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations, pin_to_node, target_node_of
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.simulate.controllers.controller import resync_when_available
 from kschedx.simulate.controllers.deletion_order import MAX_EQUAL_PODS, DeletionOrder
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions
@@ -143,7 +144,7 @@ class _IncrementalSync:
                 roll()
         self._catch_up()
         pods = (live for name in self.due for live in self.on_node.get(name, ()))
-        self.world.resync_when_available(self.owner, pods, self.item.spec.min_ready_seconds)
+        resync_when_available(self.world, self.owner, pods, self.item.spec.min_ready_seconds)
 
     def _manage(self) -> bool:
         """Create the DaemonSet's missing pods and delete its surplus pods.

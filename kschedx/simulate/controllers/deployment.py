@@ -18,7 +18,11 @@ from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.revisions import without_hash
-from kschedx.simulate.controllers.controller import Controller, MissedDeadline
+from kschedx.simulate.controllers.controller import (
+    Controller,
+    MissedDeadline,
+    resync_when_available,
+)
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.replicaset import create_replica_set, replica_sets_by_age
 from kschedx.simulate.controllers.templates import template_hash
@@ -108,7 +112,7 @@ class DeploymentController(Controller[Deployment]):
             _roll(sets)
         if item.min_ready_seconds:
             pods = world.store.pods_of_workload(self.owner)
-            world.resync_when_available(self.owner, pods, item.min_ready_seconds)
+            resync_when_available(world, self.owner, pods, item.min_ready_seconds)
 
     def _new_replica_set(self) -> Owner | None:
         newest = _ReplicaSets(self.world, self.item).new()

@@ -30,14 +30,18 @@ from kschedx.api.workloads.leaderworkerset import (
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.strategy import RolloutLimits
 from kschedx.cluster.ownership import Owner
-from kschedx.simulate.controllers.controller import Controller
+from kschedx.simulate.controllers.controller import (
+    MAX_PODS_PER_CONTROLLER,
+    Controller,
+    cap_pods_to_create,
+)
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.statefulset_claims import claims_of, ensure_claims, with_claims
 from kschedx.simulate.controllers.templates import pod_from_template, template_hash
 from kschedx.simulate.events import RESYNC
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Race
-from kschedx.simulate.world import MAX_PODS_PER_CONTROLLER, World
+from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import key_of
 
 _MOMENT_SECONDS: Final = Fraction(1, 10)
@@ -184,7 +188,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
             min(len(members), item.group_size) for n, members in groups.items() if n < self._count
         )
         missing = self._count * item.group_size - existing
-        self._may_create = world.cap_pods_to_create(self.owner, existing, missing)
+        self._may_create = cap_pods_to_create(world, self.owner, existing, missing)
         for index, group in sorted(groups.items()):
             self._sync_group(index, group)
         self._create_workers(groups)

@@ -23,7 +23,7 @@ from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import replica_set_refusal
 from kschedx.cluster.revisions import without_hash
-from kschedx.simulate.controllers.controller import Controller, W
+from kschedx.simulate.controllers.controller import Controller, W, cap_pods_to_create
 from kschedx.simulate.controllers.deletion_order import DeletionOrder
 from kschedx.simulate.controllers.templates import reference_to
 from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
@@ -45,7 +45,7 @@ class ReplicaController(Controller[W]):
         world, item = self.world, self.item
         active = world.store.active_pods_of(self.owner)
         missing = self.desired_pods() - len(active)
-        for _ in range(world.cap_pods_to_create(self.owner, len(active), max(missing, 0))):
+        for _ in range(cap_pods_to_create(world, self.owner, len(active), max(missing, 0))):
             if self.template is None or not self.create_pod(self.template, {}):
                 return
         if missing < 0:

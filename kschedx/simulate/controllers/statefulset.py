@@ -15,6 +15,7 @@ from kschedx.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.quotas import claim_refusals
+from kschedx.simulate.controllers.controller import cap_pods_to_create, resync_when_available
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.revisions import RevisionController, Revisions
 from kschedx.simulate.controllers.statefulset_claims import (
@@ -106,7 +107,7 @@ class StatefulSetSync:
         This is not a list, because `spec.replicas` may be as large as two billion.
         """
         missing = self.spec.replicas - len(replicas)
-        self.may_create = world.cap_pods_to_create(self.owner, len(replicas), missing)
+        self.may_create = cap_pods_to_create(world, self.owner, len(replicas), missing)
         self.condemned.sort(key=lambda live: -(live.ordinal or 0))
 
     # Health
@@ -155,7 +156,7 @@ class StatefulSetSync:
         self._complete_update()
         if self.spec.min_ready_seconds:
             pods = self.world.store.pods_of(self.owner)
-            self.world.resync_when_available(self.owner, pods, self.spec.min_ready_seconds)
+            resync_when_available(self.world, self.owner, pods, self.spec.min_ready_seconds)
 
     def _strategy_gap(self) -> str:
         """Return why the update strategy cannot be simulated, or "" if it can."""

@@ -39,6 +39,7 @@ from kschedx.fixes.order import sort_key
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.live_pod import LivePod
@@ -54,7 +55,7 @@ from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.scenarios.stopped_rollout import MAX_LOOKS_FOR_FIX
 from kschedx.simulate.scenarios.story import evidence_of
 from kschedx.simulate.simulation import Simulation
-from kschedx.simulate.world import MAX_PODS_PER_CONTROLLER, World
+from kschedx.simulate.world import World
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Snapshot

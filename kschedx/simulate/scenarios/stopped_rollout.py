@@ -49,8 +49,7 @@ from kschedx.simulate.scenarios.rollout.fixes import (
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.simulate.scheduling_policy import SchedulingPolicy
-from kschedx.simulate.world import World
+from kschedx.simulate.world import SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 MAX_LOOKS_FOR_FIX: Final = 500_000

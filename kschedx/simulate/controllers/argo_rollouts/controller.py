@@ -25,7 +25,7 @@ from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
 from kschedx.simulate.controllers.argo_rollouts.sync import Sync, peak_pods, restarted
 from kschedx.simulate.controllers.argo_rollouts.templates import comparable, set_template
-from kschedx.simulate.controllers.controller import Controller
+from kschedx.simulate.controllers.controller import Controller, resync_when_available
 from kschedx.simulate.controllers.facts import Basis, StrategyStep
 from kschedx.simulate.controllers.replicaset import create_replica_set, replica_sets_by_age
 from kschedx.simulate.controllers.templates import template_hash
@@ -188,7 +188,7 @@ class ArgoRolloutController(Controller[ArgoRollout]):
             self._promote_at_rest()
         for at in (sync.pause_ends, *self._deadlines.values()):
             self._wake_at(at)
-        world.resync_when_available(self.owner, self._pods, item.min_ready_seconds)
+        resync_when_available(world, self.owner, self._pods, item.min_ready_seconds)
 
     def _begin(self) -> Moment | None:
         """Begin a new update if the template or the steps have changed, and return the moment."""

@@ -30,10 +30,9 @@ from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scheduling_policy import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.unready_pods import Recovery
-from kschedx.simulate.world import World
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot
 
 

@@ -31,7 +31,7 @@ from kschedx.simulate.scenarios.rollout.description import describe
 from kschedx.simulate.scenarios.rollout.report import NewPod, RolloutRun, Undo
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.simulate.scenarios.story import evidence_of
-from kschedx.simulate.scheduling_policy import SchedulingPolicy
+from kschedx.simulate.world import SchedulingPolicy
 
 if TYPE_CHECKING:
     from kschedx.explain.investigation import Investigation
