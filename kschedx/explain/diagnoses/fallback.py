@@ -43,9 +43,9 @@ class MixedCauses(Diagnosis):
     def _headline(self, evidence: Evidence) -> tuple[str, Sequence[NodeGroup]]:
         """Return the clause for the headline, and the groups of nodes whose cause it names."""
         *others, last = evidence.funnel.left
+        first = self.main_clause(evidence)
         if not others:
-            return f"{all_left(evidence)} {phrase(last, evidence)}", [last]
-        first = f"{named_or_counted(last.nodes)} {phrase(last, evidence)}"
+            return first, [last]
         both = f"{first}, and {clause_on(others, evidence)}"
         if len(both.split()) > _MAX_WORDS:
             return f"{first}, and no other node fits", [last]

@@ -124,8 +124,8 @@ class VolumeInZone(Diagnosis):
         return f"its volume is {self.place}"
 
     def names_node_cause(self, evidence: Evidence) -> bool:
-        groups = evidence.funnel.left
-        return bool(groups) and obstacle(groups, evidence) == phrase(groups[0], evidence)
+        why = self._common_obstacle(evidence)
+        return bool(why) and why == phrase(evidence.funnel.left[0], evidence)
 
     @property
     def place(self) -> Place:
@@ -148,11 +148,11 @@ class VolumeInZone(Diagnosis):
     def reason(self, evidence: Evidence) -> str:
         count, which = self._nodes_there(evidence)
         if why := self._common_obstacle(evidence):
-            return f"its volume is {self.place}, and {all_nodes(count)} {which} {why}"
+            return f"{self.main_clause(evidence)}, and {all_nodes(count)} {which} {why}"
         nodes = {1: f"the only node {which} cannot", 2: f"neither node {which} can"}.get(
             count, f"none of the {count} nodes {which} can"
         )
-        return f"its volume is {self.place}, and {nodes} take it"
+        return f"{self.main_clause(evidence)}, and {nodes} take it"
 
     def _at_home(self, evidence: Evidence) -> int:
         """Return the number of nodes at the volume's place, without those that cannot matter."""
