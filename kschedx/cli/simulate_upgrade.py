@@ -56,7 +56,7 @@ class NodeUpgrade(NamedTuple):
         _node_option(
             "--nodes",
             metavar="SELECTOR",
-            help="Upgrade the nodes with these labels instead of a workload: drain, replace, next.",
+            help="Upgrade the nodes with these labels, or of this pool: drain, replace, next.",
         ),
     ] = None
     like: Annotated[

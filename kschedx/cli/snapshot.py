@@ -73,8 +73,8 @@ def snapshot(
     """Save everything that affects scheduling to a file.
 
     All commands read the file with -f. It contains no Secrets or environment variables, no
-    ConfigMaps except Volcano's settings and Cluster Autoscaler's status, and only the annotations
-    that affect scheduling. If you may not list a kind, the file marks it as unread.
+    ConfigMaps except the settings of Volcano and Kueue and Cluster Autoscaler's status, and only
+    the annotations that affect scheduling. If you may not list a kind, the file marks it as unread.
 
     Examples:
       kschedx snapshot cluster.json

@@ -94,6 +94,7 @@ def why(
     tested with a replay, or says that it cannot be.
 
     Examples:
+      kschedx why
       kschedx why prod/api-7
       kschedx why deploy/web -n prod
       kschedx why cronjob backup -n prod

@@ -244,7 +244,7 @@ def _amounts(recorded: RecordedMessage, evidence: Evidence) -> Iterator[str]:
         verb = "requests at least" if is_least else "requests"
         yield f"The pod {verb} {join_names(asked)}."
     if beyond := [name for name in beyond_every_node(recorded, evidence) if "/" not in name]:
-        yield f"Its request for {join_names(beyond)} exceeds what these nodes have in all."
+        yield f"Its request for {join_names(beyond)} exceeds what each of these nodes has in all."
     elif len(evidence.cluster.nodes) == 1 and not pod.status.nominated_node_name:
         (node,) = evidence.cluster.nodes.values()
         for name in (resource for resource in short if node.requested.get(resource)):
