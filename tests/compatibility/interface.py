@@ -12,6 +12,7 @@ from typing import Any, Final, get_type_hints
 import typer
 
 import kschedx
+from kschedx.api.published import HIDDEN
 from kschedx.cli import main
 from kschedx.cli.mcp_tools import create_server
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
@@ -87,8 +88,10 @@ def _type(schema: Schema) -> str:
 def facts() -> Iterator[str]:
     """The schemas leave the facts of a cause open."""
     for cause in EVERY_CAUSE:
-        hints = get_type_hints(cause)
+        hints, marked = get_type_hints(cause), get_type_hints(cause, include_extras=True)
         for name in cause.__struct_fields__:
+            if HIDDEN in getattr(marked[name], "__metadata__", ()):
+                continue
             try:
                 choices = _schema(hints[name], {})
             except (AssertionError, TypeError):  # no report has a field of this type

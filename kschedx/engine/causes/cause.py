@@ -7,6 +7,7 @@ import enum
 from collections.abc import Hashable, Sequence
 from typing import Any, ClassVar, Final, Self
 
+from kschedx.api.published import Hidden
 from kschedx.api.record import Record
 
 
@@ -153,7 +154,7 @@ class SnapshotLacks(Cause):
 
     Empty if they are cluster-scoped, or are missing in all namespaces.
     """
-    is_named: bool = False
+    is_named: Hidden[bool] = False
     """Whether `what` is the kind and name of one object, and not a description."""
 
     @classmethod

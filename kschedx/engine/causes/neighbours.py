@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from kschedx.api.published import Hidden
 from kschedx.api.words import format_count
 from kschedx.engine.causes.cause import Cause, CompoundCause, Outcome, introduced
 
@@ -12,7 +13,7 @@ class AffinityUnreadable(CompoundCause):
     code = "affinity-unreadable"
     complaint: str
     """The validation error, as Kubernetes words it. Semicolons separate several."""
-    old_complaint: str = ""
+    old_complaint: Hidden[str] = ""
     """The same error in the words of Kubernetes before 1.35; empty if they do not differ."""
 
     def facts(self) -> dict[str, Any]:
