@@ -1,4 +1,8 @@
-"""Reads the live cluster that a command's options select, and works ahead while it waits."""
+"""Reads the live cluster that a command's options select, and works ahead while it waits.
+
+While `why` reads the cluster, another thread imports the code of the answer. On a large cluster,
+`HeadStart` also builds the `ClusterView`, which the `Setup` then carries to the answer.
+"""
 
 import math
 import re

@@ -1,4 +1,8 @@
-"""SimulatedAdmission: the API server's admission of the objects that a simulation creates."""
+"""SimulatedAdmission: the API server's admission of the objects that a simulation creates.
+
+New pods and claims get UIDs and defaults. The reasons to refuse a pod come from
+`cluster/pod_creation.py`, `cluster/quotas.py` and `simulate/refusals.py`.
+"""
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod

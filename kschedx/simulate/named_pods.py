@@ -1,4 +1,9 @@
-"""Derives a workload from the pods of each custom resource whose operator runs named pods."""
+"""Derives a workload from the pods of each custom resource whose operator runs named pods.
+
+When a simulation starts, these pods become one `NamedPods` workload, which is in no snapshot.
+`OrderedController` in `controllers/ordered.py` replaces them as the operator's row says. `check`
+changes or creates that workload from the custom resources in the manifests (`gate/operated.py`).
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence

@@ -51,18 +51,37 @@ _EACH_TIME: Final = 2
 
 
 class Race(Enum):
-    """A race that may recur in a simulation. `Choices.decide` decides how it ends."""
+    """A race that may recur in a simulation. `Choices.decide` decides how it ends.
+
+    The races are tried for OpenKruise and LeaderWorkerSet. Each may end the same way throughout a
+    rollout, or differently each time. The sampled orders are always the same. `why` proposes a
+    change of the template only if it works whichever way each race ends.
+    """
 
     NEW_POD_OVERTAKES = auto()
-    """The snapshot's Pending pods are in back-off when room becomes free, as in a busy cluster."""
+    """A new pod overtakes a pod that was Pending in the snapshot, even one of higher priority.
+
+    In a busy cluster, the scheduler retries waiting pods so often that they are always in back-off
+    when room becomes free.
+    """
     BACKOFF_DECIDES = auto()
-    """Of the waiting pods that could take freed room, any may leave its back-off first."""
+    """Of the pods that wait for freed room, any may get it first, whatever its priority.
+
+    Each has its own back-off, which no snapshot shows.
+    """
     HIGHEST_FIRST = auto()
-    """Of numbered pods that are replaced or created together, the highest comes first."""
+    """Of numbered pods or groups that are deleted or created together, the highest comes first."""
     WORKERS_LAG = auto()
-    """The workers of a group are created later than the leaders of other groups."""
+    """The workers of a group are created later than the leaders of other groups.
+
+    Each group has its own StatefulSet, which another controller creates first. This may differ from
+    group to group.
+    """
     DELETION_LAGS = auto()
-    """New leaders are scheduled before old leaders or workers are deleted."""
+    """A LeaderWorkerSet's new leaders are scheduled before old leaders or workers are deleted.
+
+    The scheduler and the controller act at the same time.
+    """
 
 
 RACING_KINDS: Final = frozenset({"CloneSet", "StatefulSet.apps.kruise.io", "LeaderWorkerSet"})

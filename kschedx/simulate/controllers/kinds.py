@@ -1,6 +1,7 @@
 """The table of simulated controllers, by workload kind.
 
-A workload whose kind has no controller is reported as not checked.
+A workload whose kind has no controller is reported as not checked. There is no default
+controller, since another kind's controller would give a confident wrong answer.
 """
 
 from collections.abc import Mapping, Sequence

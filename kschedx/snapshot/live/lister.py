@@ -1,8 +1,22 @@
 """Listing of all objects of one kind from an API server, page by page.
 
-Upstream: client-go tools/pager/pager.go and rest/with_retry.go (v0.35.4). A list that expires
-half-way starts again, the last time without pages; 429 and 5xx are retried after the delay that
-the server names.
+Lists are requested with `resourceVersion=0`, as the scheduler does. If the server:
+
+* refuses a kind (403) or does not serve it (404), the kind is not read. The same holds if it serves
+  the kind only in an unknown version. `read.py` says what follows from that.
+* does not serve a custom kind, such as those of Volcano, Karpenter or an operator, no request is
+  sent for it. One discovery request shows that there are no such objects.
+* is busy (429) or fails (5xx), the request is repeated after the delay that the server names, or
+  after 0.25 s, 0.5 s and so on. A page gets up to 8 attempts, or 3 for a custom kind or Events.
+  Then the kind is not read, which is an error for pods and nodes.
+* expires a list before its last page (410), the list starts again, the last time without pages.
+* closes the connection or sends half an answer, the same request is sent again. If the answer was
+  long, the list is requested in pages of 500.
+* does not answer within `--request-timeout`, the request is repeated twice. The default is 60 s,
+  and 0 means no limit.
+* is unknown, is not trusted or rejects the credentials, that is an error (exit code 3).
+
+Upstream: client-go tools/pager/pager.go and rest/with_retry.go (v0.35.4).
 Differences: after a lost connection only the page is requested again, not the whole list.
 """
 

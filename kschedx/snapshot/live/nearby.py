@@ -2,6 +2,26 @@
 
 The API server does not cache Events. Even with a field selector, each list request reads all Events
 of its namespace from etcd. So only namespaces in which something is wrong are queried.
+
+`why`, `preempt`, `snapshot`, `watch` and `mcp` read the following:
+
+* The Events of Pending pods and of their unbound claims. They are requested by UID for up to three
+  objects in a namespace, and otherwise for the whole namespace.
+* The Warnings of the namespace that the question is about, in one request.
+* If a pod there is Pending or missing, the Warnings of "default" and of each other namespace with
+  such pods, in up to three requests. If that is not enough, pods whose status has the scheduler's
+  reason do not count. If still too many namespaces remain, one request covers the whole cluster.
+* The owners of any custom kind, up to the top, and the custom kind that the question names. Each
+  kind takes one request. Owners and Warnings together take at most seven.
+* If a pod is Pending, the Events on removed nodes and the Lease of the last such node, in one or
+  two requests.
+
+For these commands, `read.py` sends two more requests: for CronJobs, and for Leases except those of
+nodes.
+
+With 20,000 Events spread over the namespaces, `why` for one pod on 100 nodes took 1.8 s instead of
+1.4 s, with the server on the same two cores. A request for the whole cluster scans all Events, and
+takes longer.
 """
 
 from __future__ import annotations

@@ -1,4 +1,16 @@
-"""Reading of a live cluster into a Snapshot, several kinds in parallel, as far as RBAC allows."""
+"""Reading of a live cluster into a Snapshot, several kinds in parallel, as far as RBAC allows.
+
+Up to 32 lists are requested at a time. If a kind cannot be read, reading continues with a note, and
+the rules that need this kind are not checked. If the server refuses to list all pods or all nodes,
+only the namespace of the question is read.
+
+There is no note for the kinds in `kinds.ADD_ONS`, such as CronJobs, Leases, webhooks, and the kinds
+of operators, of Argo Rollouts and of Kueue. Only the answers that need such a kind say "not
+checked", or what they assume.
+
+The settings in operators' resources are not read for `why` about a pod, or for `score` and
+`queues`.
+"""
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from functools import partial
