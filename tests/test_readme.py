@@ -14,7 +14,7 @@ PACKAGE = ROOT / "kschedx"
 PAGES = [*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")]
 README = (ROOT / "README.md").read_text()
 LINK = re.compile(r"\]\((?!https?:)([^)#]*)(?:#([^)]+))?\)")
-NOT_IN_THE_MANUAL = {"accuracy.md", "architecture.md", "benchmarks.md", "causes.md"}
+NOT_IN_THE_MANUAL = {"accuracy.md", "causes.md"}
 MAX_MANUAL_WORDS = 20_000
 
 

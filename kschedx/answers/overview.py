@@ -1,4 +1,8 @@
-"""The order of an overview's rows, and how many nodes the pods of each row need."""
+"""The order of an overview's rows, and how many nodes the pods of each row need.
+
+Workloads without a Ready pod and pods of a high priority come first, and what has waited for two
+days or more comes last.
+"""
 
 from collections import Counter
 from collections.abc import Iterator, Sequence

@@ -3,6 +3,8 @@
 A missing event proves little: events expire after an hour, are rate-limited, and may not have been
 fetched. Base decisions on `Reported.reason` and `Reported.meaning`, because a saved snapshot does
 not keep the full message.
+
+A quoted message of more than 240 characters loses its middle.
 """
 
 import re

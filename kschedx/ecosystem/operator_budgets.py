@@ -3,6 +3,9 @@
 The rows were read from the sources of CloudNativePG, Zalando's operator, ECK and Strimzi, and from
 the source and the design document of Rook's managed budgets. `SCRATCH_VOLUMES` was read from the
 source of each operator in it.
+
+Scratch volumes do not count as lost data. A volume that can hold the data, such as
+`elasticsearch-data`, always counts.
 """
 
 from collections.abc import Mapping

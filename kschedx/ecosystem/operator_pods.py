@@ -2,6 +2,8 @@
 
 That includes the labels of roles, and the node rules that do not come from the resource.
 The versions are those named in `operators.py`, which has the fields themselves.
+
+Overrides in a resource are merged as its operator does.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Which running pods may be moved to make room, and what each move costs."""
+"""Which running pods may be moved to make room, and what each move costs.
+
+A pod stays if it would not come back as it is: its StatefulSet has a newer revision or waits for
+another pod, its Job has used up its `backoffLimit`, or the API server would refuse the replacement.
+"""
 
 import enum
 from collections import Counter

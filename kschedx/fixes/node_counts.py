@@ -1,4 +1,11 @@
-"""How many new nodes the waiting pods need. Each number is replayed with the scheduler."""
+"""How many new nodes the waiting pods need. Each number is replayed with the scheduler.
+
+The pods are scheduled on new nodes, with the DaemonSet pods that these get, until one node fewer
+would leave a pod Pending. Pods that need a zone get their nodes there.
+
+Among many empty nodes, the scheduler spreads small pods, and large ones then find no room. If it
+takes fewer nodes to add them one at a time, the fix has both numbers.
+"""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence

@@ -3,6 +3,8 @@
 New workloads, bare pods and changes of size are written at the same time, so they compete for the
 same capacity. Changed pod templates are not written at first. Each is simulated later as a rollout
 that starts from this state.
+
+Quota usage is calculated from the existing pods.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Checks the hooks of Helm and Argo CD, which run before or after the other manifests."""
+"""Checks the hooks of Helm and Argo CD, which run before or after the other manifests.
+
+An earlier run of a hook is deleted first, unless its delete policy keeps it.
+"""
 
 from __future__ import annotations
 

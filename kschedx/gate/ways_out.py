@@ -1,5 +1,9 @@
 """The ways to apply a refused change of a workload all the same, each tried in a simulation.
 
+Adopting the old pods needs a new selector that matches them. Deleting them once the new ones are
+Ready needs room for both, and does not work with `Recreate`, `OnDelete` or a shared claim for one
+node.
+
 Upstream: pkg/controller/statefulset/stateful_set_utils.go, storageMatches (v1.35.4).
 """
 

@@ -1,4 +1,8 @@
-"""Whether an autoscaler would add a node for a pod: the forecast, corrected by events and time."""
+"""Whether an autoscaler would add a node for a pod: the forecast, corrected by events and time.
+
+Cluster Autoscaler's events do not name the group that is at its maximum. Such an event counts only
+if it cannot be about another pool.
+"""
 
 import enum
 from typing import Final

@@ -1,5 +1,8 @@
 """What OpenKruise's controllers share: lifecycle hooks, and the update of one pod, maybe in place.
 
+A pod that already waits for a hook counts as unavailable, and the outcome is `held` if that stops
+the rollout.
+
 Upstream: openkruise/kruise pkg/util/lifecycle, pkg/util/inplaceupdate/inplace_update.go, and
 refreshPodState of both controllers (1.9).
 Differences: only a pod that waits in the snapshot can go on waiting; later hooks pass at once. A

@@ -1,6 +1,8 @@
 """Collects the scraps of all texts, and adds their objects to a snapshot.
 
 That happens after all files are read: JSON and YAML know more about an object, and so they win.
+
+All ages count from the latest time that the input proves.
 """
 
 from collections import Counter, defaultdict

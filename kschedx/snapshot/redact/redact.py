@@ -1,4 +1,8 @@
-"""Redaction of a snapshot, which replaces all strings except public words with pseudonyms."""
+"""Redaction of a snapshot, which replaces all strings except public words with pseudonyms.
+
+A node gets labels for its group, for Autopilot and for a local cluster, in place of what its name
+said.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,12 @@
 """Rollout: the simulation of a workload change, and the state in which it ends.
 
 With the update strategy OnDelete, old pods are replaced only when someone deletes them.
+
+A preemption that would happen anyway is not charged to the rollout. An unrelated Pending pod whose
+fate is unknown is tried on each node where it could be in the way.
+
+A StatefulSet, a DaemonSet and `Recreate` wait for a pod that cannot stop, as on an unreachable
+node. A rolling Deployment does not.
 """
 
 from __future__ import annotations
