@@ -4,6 +4,12 @@ That includes the labels of roles, and the node rules that do not come from the 
 The versions are those named in `operators.py`, which has the fields themselves.
 
 Overrides in a resource are merged as its operator does.
+
+A TaskRun without `computeResources` counts the sum of `taskSpec.steps` and `stepSpecs`. Each
+component of an InferenceService counts its `model` and `containers`, and has at least one pod. A
+CephCluster has at most one mon and one mgr on a node, unless `allowMultiplePerNode` is set, and its
+OSDs are those of `storageClassDeviceSets` and those on nodes. An MPI launcher that also trains is
+taken for a pod of a TrainJob's job `node`.
 """
 
 from __future__ import annotations

@@ -5,12 +5,6 @@ The fields were read from the CRDs of these versions: Argo Rollouts 1.10, OpenKr
 operator 2.22, Rook 1.20, KubeRay 1.7, the Spark operator 2.5, JobSet 0.12, Trainer 2.3,
 LeaderWorkerSet 0.10, Knative 1.23, KServe 0.20, KubeVirt 1.9, Argo Workflows 4.1, Tekton 1.15 and
 Actions Runner Controller 0.14.
-
-A TaskRun without `computeResources` counts the sum of `taskSpec.steps` and `stepSpecs`. Each
-component of an InferenceService counts its `model` and `containers`, and has at least one pod. A
-CephCluster has at most one mon and one mgr on a node, unless `allowMultiplePerNode` is set, and its
-OSDs are those of `storageClassDeviceSets` and those on nodes. An MPI launcher that also trains is
-taken for a pod of a TrainJob's job `node`.
 """
 
 from collections.abc import Mapping
