@@ -159,8 +159,17 @@ def _access(cluster: ClusterView, rules: _Rules) -> Access:
     views: Iterable[NodeView] = cluster.nodes.values()
     if labels or required is not None:
         affinity = RequiredNodeAffinity(labels, None if required is None else node_terms(required))
-        views = filter(affinity.matches, views)
+        views = filter(affinity.matches, _candidates(affinity, cluster))
     return Access(frozenset([node.name for node in views]), frozenset(accepted), frozenset(meant))
+
+
+def _candidates(affinity: RequiredNodeAffinity, cluster: ClusterView) -> Iterable[NodeView]:
+    """Return the nodes that may match. Each pod of a DaemonSet names its only one."""
+    if affinity.terms is not None and len(affinity.terms) == 1:
+        for field, is_in, name in affinity.terms[0].fields:
+            if field == "metadata.name" and is_in:
+                return [cluster.nodes[name]] if name in cluster.nodes else []
+    return cluster.nodes.values()
 
 
 def _by_taints(cluster: ClusterView, _key: None) -> Mapping[tuple[Taint, ...], Sequence[str]]:
