@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 from functools import partial
 from itertools import chain
+from pathlib import Path
 
 from benchmarks.bench import Bench
 from benchmarks.clusters import (
@@ -88,6 +90,11 @@ SNAPSHOT = "kschedx snapshot ./snapshot.json -f large-5000.json"
 """With ./ it is a file to write, not one that must exist."""
 
 
+def _write_described(path: Path) -> None:
+    cluster = LARGE[f"large-{path.stem.partition('-')[2]}.json"]()
+    path.write_text(described.text(cluster, "pending-2"))
+
+
 def make(bench: Bench, name: str) -> None:
     """Make this file, if it is one of those that commands read."""
     path = bench.folder / name
@@ -98,8 +105,9 @@ def make(bench: Bench, name: str) -> None:
     elif name == "large-1000.yaml":
         write_yaml_list(path, LARGE["large-1000.json"]())
     elif name.startswith("described-"):
-        cluster = LARGE[f"large-{path.stem.partition('-')[2]}.json"]()
-        path.write_text(described.text(cluster, "pending-2"))
+        # A command inherits the peak memory of the process that starts it, which must stay small.
+        with ProcessPoolExecutor(1) as child:
+            child.submit(_write_described, path).result()
     elif name in ("plain.far", "add-ons.far"):
         serve_far_away(bench, large.cluster(nodes=100, pods=1000), add_ons=name == "add-ons.far")
     elif name == "case.jsonl":

@@ -58,14 +58,13 @@ bar longer.
 ## Seconds depend on the machine
 
 Shared virtual machines differ by a factor of two or more, also from one minute to the next. Use the
-time of `oracle` to compare two runs of this page. [Decision
-9](decisions/0009-nothing-is-compiled.md) says where the time goes. The ratio of the live row varies
-most, because the API server runs on the same cores: single runs of either command differ by a
-second.
+time of `oracle` to compare two runs of this page. The ratio of the live row varies most, because
+the API server runs on the same cores. [Decision 9](decisions/0009-nothing-is-compiled.md) says
+where the time goes.
 
 ## Measure it yourself
 
-`make bench` takes half an hour and writes this page. `python -m benchmarks why-live growth`
+`make bench` takes 40 minutes and writes this page. `python -m benchmarks why-live growth`
 measures only the rows with these names, or whose names begin so. `--list` shows all names;
 `benchmarks/rows.py` has the commands.
 """
