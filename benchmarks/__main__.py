@@ -13,7 +13,7 @@ from statistics import median_low
 
 from benchmarks.bench import Bench, NotMeasuredError, Used
 from benchmarks.rows import ROWS, Row, make
-from benchmarks.table import Measured, page, table
+from benchmarks.table import Measured, page, table, updated_page
 
 PAGE = Path(__file__).parents[1] / "docs" / "benchmarks.md"
 ENOUGH_SECONDS = 90
@@ -66,7 +66,8 @@ def run_beside(bench: Bench, row: Row) -> Used | str:
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
-    parser.add_argument("name", nargs="*", help="measure only these rows, and do not write docs")
+    parser.add_argument("name", nargs="*", help="measure only these rows")
+    parser.add_argument("--update", action="store_true", help="write those rows into the docs")
     parser.add_argument("--list", action="store_true", help="name the rows")
     parser.add_argument("--runs", type=int, default=5, help="take the median of so many (5)")
     options = parser.parse_args()
@@ -74,6 +75,8 @@ def main() -> None:
     if options.list:
         print("\n".join(f"{row.name:14} {row.work}" for row in rows))
         return
+    if options.update and any(row.nodes for row in rows):
+        raise SystemExit("--update cannot write the rows of growth; measure all rows instead")
     load = os.getloadavg()[0]
     results: dict[Row, Measured | str] = {}
     with tempfile.TemporaryDirectory() as folder:
@@ -86,6 +89,8 @@ def main() -> None:
     print(table(results))
     if len(results) == len(ROWS):
         PAGE.write_text(page(results, options.runs, options.runs * COMPARED_RUNS, load))
+    elif options.update:
+        PAGE.write_text(updated_page(PAGE.read_text(), results))
 
 
 if __name__ == "__main__":

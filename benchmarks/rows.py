@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 from functools import partial
@@ -19,6 +19,7 @@ from benchmarks.clusters import (
     kueue,
     large,
     one_per_node,
+    platform,
     trace,
     volcano,
     workloads,
@@ -61,6 +62,7 @@ class Row:
 
 GROWTH = (10, 500, 1000, 2000, 3500, 5000)
 LARGE = {f"large-{n}.json": partial(large.cluster, nodes=n, pods=10 * n) for n in GROWTH}
+PLATFORM_NODES = (150, 1500)
 five_thousand = LARGE["large-5000.json"]
 CLUSTERS: dict[str, Callable[[], Iterable[Raw]]] = {
     **LARGE,
@@ -80,6 +82,8 @@ CLUSTERS: dict[str, Callable[[], Iterable[Raw]]] = {
     "drain.json": drain.cluster,
     "one-new-pod.json": partial(karpenter.cluster, nodes=100, pools=5, pods=1),
     "new-pods.json": partial(karpenter.cluster, nodes=2000, pools=20, pods=5000),
+    **{f"platform-{n}.json": partial(platform.cluster, nodes=n) for n in PLATFORM_NODES},
+    "platform-manifests.json": platform.manifests,
     "volcano.json": volcano.cluster,
     "kueue.json": kueue.cluster,
     "kueue-fair.json": partial(kueue.cluster, fair=True),
@@ -122,6 +126,37 @@ LARGEST = "5,000 nodes, 50,000 pods"
 BUSY = "1,000 nodes, 10,000 pods"
 VARIED = "2,000 nodes, 20,000 pods"
 QUEUED = "200 queues, 5,000 waiting Workloads"
+PLATFORM_WORK = {
+    "why": "`why` for a NodePool at its limit",
+    "why-all": "`why` for all Pending pods",
+    "preempt": "`preempt` with a higher PriorityClass",
+    "upgrade": "`simulate-upgrade` of 45 pods",
+    "drain": "`simulate-drain` of three nodes",
+    "check": "`check` of one manifest",
+}
+
+
+def platform_rows() -> Iterator[Row]:
+    """Each question beside reading the cluster, and at ten times its size beside itself."""
+    small, large = (f"-f platform-{nodes}.json --complete" for nodes in PLATFORM_NODES)
+    for name, work in PLATFORM_WORK.items():
+        question = f"kschedx {platform.QUESTIONS[name]}"
+        yield Row(
+            f"platform-150-{name}",
+            f"{work}: a platform of 150 nodes, compared with reading",
+            f"{question} {small}",
+            AtMost(ratio=4 if name.startswith(("why", "preempt")) else 10),
+            beside=f"kschedx why prod/web-1-0 {small}",
+        )
+        yield Row(
+            f"platform-1500-{name}",
+            f"{work}: a platform of 1,500 nodes, compared with 150",
+            f"{question} {large}",
+            AtMost(ratio=13),
+            beside=f"{question} {small}",
+        )
+
+
 ROWS = (
     Row("version", "`kschedx --version`", "kschedx --version", AtMost(0.1)),
     Row("help", "`kschedx --help`", "kschedx --help", AtMost(0.15)),
@@ -360,6 +395,7 @@ ROWS = (
         "kschedx check manifests.json -f roomy.json --complete",
         AtMost(10),
     ),
+    *platform_rows(),
     *(
         Row(
             f"growth-{nodes}",

@@ -10,7 +10,7 @@ from datetime import date
 from pathlib import Path
 
 from benchmarks.bench import VERSION, Used
-from benchmarks.rows import Row
+from benchmarks.rows import ROWS, Row
 
 HEADER = ("work", "seconds", "processor s", "peak memory", "compared", "target")
 TARGETS = {
@@ -65,8 +65,8 @@ where the time goes.
 ## Measure it yourself
 
 `make bench` takes 40 minutes and writes this page. `python -m benchmarks why-live growth`
-measures only the rows with these names, or whose names begin so. `--list` shows all names;
-`benchmarks/rows.py` has the commands.
+measures only the rows with these names, or whose names begin so; `--update` writes them here.
+`--list` shows all names; `benchmarks/rows.py` has the commands.
 """
 
 
@@ -85,8 +85,20 @@ Results = Mapping[Row, Measured | str]
 
 
 def table(results: Results) -> str:
+    return aligned([HEADER, *(cells(row, results) for row in results)])
+
+
+def updated_page(text: str, results: Results) -> str:
+    """The page with these results in its table. The other rows stay as they are."""
+    lines = [line for line in text.splitlines() if line.startswith("|")]
+    known = [tuple(cell.strip() for cell in line.split("|")[1:-1]) for line in lines]
+    by_work = {row[0]: row for row in (*known, *(cells(row, results) for row in results))}
+    rows = [by_work[row.work] for row in ROWS if row.work in by_work]
+    return text.replace("\n".join(lines), aligned([HEADER, *rows]))
+
+
+def aligned(rows: list[tuple[str, ...]]) -> str:
     """In Markdown, aligned for those who read it as it is."""
-    rows = [HEADER, *(cells(row, results) for row in results)]
     widths = [max(map(len, column)) for column in zip(*rows, strict=True)]
     lines = [
         "| " + " | ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)) + " |"

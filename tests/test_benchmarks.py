@@ -6,7 +6,7 @@ from pathlib import Path
 
 from benchmarks.bench import Used
 from benchmarks.rows import ROWS, Row
-from benchmarks.table import Measured, plot, table
+from benchmarks.table import Measured, plot, table, updated_page
 
 ROOT = Path(__file__).parents[1]
 
@@ -40,6 +40,17 @@ def test_an_unknown_row_is_named() -> None:
 
 def test_row_names_are_unique() -> None:
     assert len({row.name for row in ROWS}) == len(ROWS)
+    assert len({row.work for row in ROWS}) == len(ROWS)
+
+
+def test_an_update_changes_only_the_measured_rows() -> None:
+    first, second, third = ROWS[:3]
+    old, new = Measured(Used(1, 1, 100)), Measured(Used(2, 2, 200))
+    page = f"Above\n\n{table({first: old, third: old})}\n\nBelow\n"
+
+    updated = updated_page(page, {second: new, third: new})
+
+    assert updated == f"Above\n\n{table({first: old, second: new, third: new})}\n\nBelow\n"
 
 
 def test_growth_is_compared_with_a_straight_line() -> None:
