@@ -182,7 +182,7 @@ def _with_nodes(
     views = [cluster.waiting[pod.key] for pod in pods if replays.of(pod) is replay]
     words = Wording(first, cluster, "")
     is_few = len(views) <= MAX_WAITING and not row.placed_count
-    if moves := MoveSearch(views, cluster, scheduler).harmless().moves if is_few else ():
+    if moves := MoveSearch(views, cluster, scheduler).harmless.moves if is_few else ():
         nodes = few_names(list(dict.fromkeys(move.node for move in moves)))
         return replace(row, remedy=f"Move {format_count(len(moves), 'other pod')} off {nodes}.")
     for node in islice(copies_for(cluster.waiting[first.key], words.home), _MAX_MODELS):

@@ -17,7 +17,7 @@ from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.candidates import suspects
 from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.fixes.edits.edit import Approach, Edits
+from kschedx.fixes.edits.edit import Approach, Edits, apply_all
 from kschedx.fixes.fix import Fix, Fixes, MoveOutcome, steps
 from kschedx.fixes.moves import MovePlan, MoveSearch
 from kschedx.fixes.new_nodes import node_like
@@ -43,16 +43,16 @@ class MoveProblem(Record):
         pods = [self.attempt.pod, *map(self.cluster.view, self.siblings)]
         adds_nodes = any(AddNode.code in fix.codes for fix in fixes.items)
         is_pinned = not adds_nodes and (len(nodes) == 1 or bool(pods[0].affinity.required))
-        if len(pods) > MAX_WAITING and not is_pinned:
-            return fixes
-        plan = self._search(pods[:MAX_WAITING], self.cluster)
-        fix = self._fix(plan) if len(pods) <= MAX_WAITING else None
-        if fix is None and is_pinned:
-            fix = self._for_pinned_pod(nodes[0])
+        outcome, fix = fixes.moves, None
+        for placed, first in self._questions(pods, nodes[0] if is_pinned else ""):
+            plan = self._search(placed, first)
+            outcome = outcome or plan.outcome
+            if fix := self._fix(plan, first):
+                break
         if fix is None:
-            return replace(fixes, moves=plan.outcome)
+            return replace(fixes, moves=outcome)
         approach = Approach.DISTURB if adds_nodes or not is_pinned else Approach.ADD_CAPACITY
-        is_first = plan.is_harmless and not plan.rivals and fix.edits == plan.moves
+        is_first = plan.is_harmless and not (plan.rivals or first) and placed == pods
         fix = replace(fix, approach=Approach.MOVE if is_first else approach)
         return replace(fixes, items=(*fixes.items, fix), moves=MoveOutcome.FOUND)
 
@@ -67,22 +67,28 @@ class MoveProblem(Record):
             if causes and all(by_pods):
                 yield from group.causes
 
-    def _search(self, pods: Sequence[PodView], cluster: ClusterView) -> MovePlan:
+    def _questions(self, pods: list[PodView], pinned: str) -> Iterator[tuple[list[PodView], Edits]]:
+        """Yield the pods to place, and the edits that come before the moves.
+
+        For a pod that is `pinned` to a node, moves for it alone will do, also to a new node.
+        """
+        if len(pods) <= MAX_WAITING:
+            yield pods, ()
+        if not pinned:
+            return
+        if self.siblings:
+            yield pods[:1], ()
+        cluster = self.cluster
+        is_fixed = is_one_computer(cluster) or pools_of(cluster).by_node[pinned].autoscaler
+        if not is_fixed and (new := node_like(cluster.nodes[pinned])):
+            yield pods[:1], (new,)
+
+    def _search(self, pods: Sequence[PodView], first: Edits) -> MovePlan:
+        _, cluster = apply_all(first, self.attempt.pod.pod, self.cluster)
         sets = suspects(self.attempt, self.cluster)
         return MoveSearch(pods, cluster, self.scheduler, self.may_move, sets).best()
 
-    def _for_pinned_pod(self, node: str) -> Fix | None:
-        """Return moves for this pod alone, with a new node for the moved pods if they need one."""
-        pod = self.attempt.pod
-        if self.siblings and (fix := self._fix(self._search([pod], self.cluster))):
-            return fix
-        is_fixed = is_one_computer(self.cluster) or pools_of(self.cluster).by_node[node].autoscaler
-        new = None if is_fixed else node_like(self.cluster.nodes[node])
-        if new is None:
-            return None
-        return self._fix(self._search([pod], new.apply_to_cluster(self.cluster)), (new,))
-
-    def _fix(self, plan: MovePlan, first: Edits = ()) -> Fix | None:
+    def _fix(self, plan: MovePlan, first: Edits) -> Fix | None:
         if not plan.moves:
             return None
         pod, edits = self.attempt.pod.pod, (*first, *plan.moves)

@@ -8,14 +8,15 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
-from functools import reduce
+from functools import cached_property, reduce
 from itertools import islice, zip_longest
 from typing import Final
 
-from kschedx.api.quantity import CPU, PODS
+from kschedx.api.node import UNSCHEDULABLE
+from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, replace
-from kschedx.cluster.home import Home
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.placement import tolerated
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Outcome
@@ -28,6 +29,7 @@ from kschedx.fixes.movable import Movable, Price, work_seconds
 from kschedx.fixes.node_counts import fits_now, may_use
 from kschedx.fixes.placing import quick_attempt
 from kschedx.fixes.removals import Pods, Removals, fewest_removals
+from kschedx.fixes.spare_room import SpareRoom
 
 MAX_MOVES: Final = 5
 MAX_HARMLESS_MOVES: Final = 3
@@ -79,22 +81,27 @@ class _OutOfWorkError(Exception):
 class MoveSearch:
     """One search, for some waiting pods of the same workload or the same cause."""
 
-    def __init__(
+    def __init__(  # noqa: PLR0913 - the last three are options
         self,
         pods: Sequence[PodView],
         cluster: ClusterView,
         scheduler: Scheduler,
         may_move: Callable[[PodView], bool] = lambda _: True,
         suspects: Iterable[Collection[str]] = (),
+        *,
+        max_moves: int = MAX_MOVES,
     ) -> None:
         """`suspects` are sets of pods that may be in the way, other than by their requests.
 
         Examples are pods that hold devices, and pods that a rule counts in a whole zone.
         """
-        self._start = _State(cluster, tuple(pods))
+        self.waiting = tuple(pods)
+        self._start = _State(cluster, self.waiting)
         self._scheduler = scheduler
         self._movable = Movable(pods[0], cluster)
+        self._room = SpareRoom(cluster)
         self._may_move = may_move
+        self._max_moves = max_moves
         self._suspects = [tuple(filter(None, map(cluster.find, keys))) for keys in suspects]
         keys, lowest = {pod.key for pod in pods}, min(pod.priority for pod in pods)
         others = (pod for key, pod in cluster.waiting.items() if key not in keys)
@@ -107,19 +114,20 @@ class MoveSearch:
         self._removals: dict[object, Removals | None] = {}
         self._fewest: dict[object, int] = {}
 
+    @cached_property
     def harmless(self) -> MovePlan:
-        """Return a plan with up to three harmless moves that no other waiting pod can spoil."""
-        return self._search(Price.HARMLESS, MAX_HARMLESS_MOVES)
+        """A plan with up to three harmless moves that no other waiting pod can spoil."""
+        return self._search(Price.HARMLESS, min(self._max_moves, MAX_HARMLESS_MOVES))
 
     def best(self) -> MovePlan:
         """Return a harmless plan, or else the one with the fewest moves at any price.
 
         The latter makes no room for other waiting pods, and only names them.
         """
-        if (plan := self.harmless()).moves:
-            return plan
+        if self.harmless.moves:
+            return self.harmless
         rivals, self._rivals = self._rivals, []
-        if not (alone := self._search(max(Price), MAX_MOVES)).moves:
+        if not (alone := self._search(max(Price), self._max_moves)).moves:
             return alone
         after = self._start.cluster
         for move in alone.moves:
@@ -140,6 +148,8 @@ class MoveSearch:
         self._max_price, self._was_cut_short = max_price, False
         if Ability.FILTER_NODE not in self._scheduler.abilities:
             return MovePlan(MoveOutcome.LIMIT)
+        if not self._room.may_suffice(self.waiting, self._first_nodes(), self._is_allowed):
+            return MovePlan(MoveOutcome.NONE)
         for limit in range(1, max_moves + 1):
             self._work_left, self._seen = _MAX_WORK, set()
             try:
@@ -149,6 +159,15 @@ class MoveSearch:
             if end is not None and end.moves:
                 return self._plan(end)
         return MovePlan(MoveOutcome.LIMIT if self._was_cut_short else MoveOutcome.NONE)
+
+    def _first_nodes(self) -> Iterator[str]:
+        """Yield the nodes that the waiting pods could get, and those of the suspects."""
+        cluster = self._start.cluster
+        for pod in self.waiting:
+            closed = () if tolerated(UNSCHEDULABLE, pod.pod.spec.tolerations) else cluster.cordoned
+            yield from sorted(self._room.open_nodes(pod).difference(closed))
+        hosts = (pod.pod.spec.node_name for pods in self._suspects for pod in pods)
+        yield from filter(cluster.nodes.__contains__, hosts)
 
     def _plan(self, end: _State) -> MovePlan:
         moves, stay_cordoned = list[MovePod](), self._start.cluster.cordoned
@@ -167,7 +186,7 @@ class MoveSearch:
                     awaits_ready=workloads[0] in workloads[1:],
                 )
             )
-        keys = {pod.key for pod in self._start.waiting}
+        keys = {pod.key for pod in self.waiting}
         nodes = tuple(node for key, node in end.placed if key in keys)
         others = tuple(key for key, _ in end.placed if key not in keys)
         return MovePlan(MoveOutcome.FOUND, tuple(moves), nodes, others)
@@ -230,10 +249,10 @@ class MoveSearch:
     def _options(self, pod: PodView, state: _State, left: int) -> Iterator[tuple[str, Pods]]:
         """Yield a node and the pods to move off it: fewer pods first, and then cheaper ones."""
         cluster, moved = state.cluster, {move.pod for move in state.moves}
-        for pods in self._suspects if not moved and pod in self._start.waiting else ():
+        for pods in self._suspects if not moved and pod in self.waiting else ():
             if 0 < len(pods) <= left and all(map(self._is_allowed, pods)):
                 yield pods[0].pod.spec.node_name, pods
-        names = Home(pod.pod, self._start.cluster).open_nodes.difference(state.cordoned)
+        names = self._room.open_nodes(pod).difference(state.cordoned)
         nodes = [node for name, node in cluster.nodes.items() if name in names]
         self._spend(len(nodes) / 4)
         for size in range(1, left + 1):
@@ -247,7 +266,8 @@ class MoveSearch:
             options.sort(key=lambda option: self._rank(option[1]))
             later = []
             for name, pods in options:
-                homeless = sum(not self._has_place(each, state, name) for each in pods)
+                self._spend(size)
+                homeless = sum(not self._room.has_place(each, name, cluster) for each in pods)
                 if not homeless:
                     yield name, pods
                 elif size + homeless <= left:
@@ -293,15 +313,6 @@ class MoveSearch:
             sum(pod.requests.get(CPU, 0) for pod in pods),
         )
 
-    def _has_place(self, pod: PodView, state: _State, source: str) -> bool:
-        """Return whether another open node has room for the pod. This saves most attempts."""
-        names = Home(pod.pod, self._start.cluster).open_nodes
-        roomy = state.cluster.cached_for_pods(
-            _roomy_nodes, (names, frozenset(pod.requests.items()))
-        )
-        self._spend(0.5)
-        return any(name != source for name in roomy)
-
     # The steps of the commands
 
     def _with_cordons(self, state: _State, names: tuple[str, ...]) -> _State:
@@ -315,8 +326,10 @@ class MoveSearch:
     def _evict(self, pod: PodView, state: _State) -> _State | None:
         """Return the state once the pod's replacement has a node; None if it gets no other one."""
         node = pod.pod.spec.node_name
+        if not self._room.has_place(pod, node, state.cluster):  # this saves most attempts
+            return None
         view, cluster = state.cluster.without_pods([pod.key]).with_replacement(pod.pod)
-        winners = self._winners(view, cluster) if self._has_place(pod, state, node) else ()
+        winners = self._winners(view, cluster)
         if not winners or not set(winners).isdisjoint(state.cordoned):
             return None
         others = tuple(name for name in state.cordoned if name != node)
@@ -360,19 +373,3 @@ def takes_node(
         return False
     rules = scheduler.rules_if_tried(pod, cluster)
     return rules is not None and rules.fits(node) and not fits_now(pod, before, scheduler)
-
-
-def _roomy_nodes(
-    cluster: ClusterView, needs: tuple[frozenset[str], frozenset[tuple[str, int]]]
-) -> list[str]:
-    """Return up to two of these nodes that are not cordoned and have these amounts free."""
-    names, amounts = needs
-    nodes = (node for name, node in cluster.nodes.items() if name in names)
-    roomy = (
-        node.name
-        for node in nodes
-        if all(node.free(name) >= amount for name, amount in amounts if amount)
-        and len(node.pods) < node.allocatable.get(PODS, 0)
-        and not node.node.spec.unschedulable
-    )
-    return list(islice(roomy, 2))

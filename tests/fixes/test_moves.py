@@ -100,6 +100,24 @@ def test_search_says_when_its_budget_ran_out(run, monkeypatch):
     assert first_moves(run, FRAGMENTED) == ([], "limit")
 
 
+SLOTS = {"status": {"allocatable": {"cpu": "4", "memory": "16Gi", "pods": "1"}}}
+
+
+@pytest.mark.parametrize(
+    "items",
+    [
+        [*NODES, *deployment("web", "1", *"aaabb"), pod("waits", "4")],
+        [*NODES, *deployment("web", "3", "a", "b"), pod("waits", "2")],
+        [*(each | SLOTS for each in NODES), *deployment("web", "1", "a", "b"), pod("waits", "1")],
+    ],
+    ids=["too little cpu in all", "no room for a first move", "no pod slot"],
+)
+def test_search_that_a_sum_rules_out_is_not_begun(run, monkeypatch, items):
+    monkeypatch.delattr(moves.MoveSearch, "_place_all")
+
+    assert first_moves(run, items) == ([], "none")
+
+
 def test_other_waiting_pod_is_named_if_there_is_no_room_for_both(run):
     screen = flat(run([*FRAGMENTED, pod("rival", "3")], "why", "waits"))
 

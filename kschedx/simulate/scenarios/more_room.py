@@ -6,7 +6,7 @@ from functools import cache, partial
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, format_count
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_kinds import closed_control_plane
@@ -39,7 +39,7 @@ class Ending(Record):
     """A pod that has taken its place. A node for the thief helps if none would take the other."""
 
 
-class MoreRoom(Record):
+class MoreRoom(Record, dict=True):
     """The search for the room that a rollout or a drain needs."""
 
     cluster: ClusterView
@@ -69,18 +69,29 @@ class MoreRoom(Record):
         """Return moves of other pods, made beforehand, that leave enough room; none if none do."""
         moves: tuple[MovePod, ...] = ()
         while not (ending := self.simulate(moves)).is_solved:
-            if (evidence := ending.pending()) is None:
+            if moves not in self._searches:
+                self._searches[moves] = self._search_after(moves, ending)
+            if (search := self._searches[moves]) is None:
                 return ()
-            pods, moved = [evidence.attempt.pod], [move.pod for move in moves]
-            may_move = partial(self._is_in_place, moved)
-            search = MoveSearch(pods, evidence.cluster, self.scheduler, may_move)
-            more = (search.best() if at_any_price else search.harmless()).moves
-            if not more or len(moves) + len(more) > MAX_HARMLESS_MOVES:
+            if not (more := (search.best() if at_any_price else search.harmless).moves):
                 return ()
-            beforehand = MoveSearch(pods, self.cluster, self.scheduler)
-            if not (moves := beforehand.in_order([*moved, *(move.pod for move in more)])):
+            beforehand = MoveSearch(search.waiting, self.cluster, self.scheduler)
+            if not (moves := beforehand.in_order([move.pod for move in (*moves, *more)])):
                 return ()
         return moves
+
+    @cached_property
+    def _searches(self) -> dict[Edits, MoveSearch | None]:
+        return {}
+
+    def _search_after(self, moves: Sequence[MovePod], ending: Ending) -> MoveSearch | None:
+        """Return the search for further moves, for the pod that stays Pending after these."""
+        left = MAX_HARMLESS_MOVES - len(moves)
+        if not left or (evidence := ending.pending()) is None:
+            return None
+        may_move = partial(self._is_in_place, [move.pod for move in moves])
+        pods = [evidence.attempt.pod]
+        return MoveSearch(pods, evidence.cluster, self.scheduler, may_move, max_moves=left)
 
     def _is_in_place(self, moved: Collection[str], view: PodView) -> bool:
         """Return whether a pod of the simulation's end was there before, and may stay there."""
