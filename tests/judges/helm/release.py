@@ -91,20 +91,53 @@ class Kubelets(Machines):
                 self.api.call("POST", PATHS["PersistentVolume"], _volume_for(claim))
 
 
-class Cluster:
+class Chart:
+    """The chart and release "shop", with Helm's files below `folder`."""
+
+    def __init__(self, plane: ControlPlane, helm: str, folder: Path, namespace: str) -> None:
+        self.plane, self.folder = plane, folder
+        self._helm, self._namespace, self._chart = helm, namespace, folder / "chart"
+        (self._chart / "templates").mkdir(parents=True)
+        (self._chart / "Chart.yaml").write_text("apiVersion: v2\nname: shop\nversion: 1.0.0\n")
+
+    def write_chart(self, objects: list[Raw]) -> str:
+        """Returns what `helm template` prints."""
+        text = "".join(f"---\n{json.dumps(item, indent=1)}\n" for item in objects)
+        (self._chart / "templates" / "all.yaml").write_text(text)
+        rendered = self.helm("template")
+        assert rendered.returncode == 0, rendered.stderr
+        return rendered.stdout
+
+    def helm(self, command: str, *options: str) -> subprocess.CompletedProcess[str]:
+        homes = {f"HELM_{name}_HOME": str(self.folder) for name in ("CACHE", "CONFIG", "DATA")}
+        homes["KUBECACHEDIR"] = str(self.folder / "cache")
+        return subprocess.run(
+            [self._helm, command, "shop", str(self._chart), "-n", self._namespace, *options],
+            env={**os.environ, **homes, "KUBECONFIG": str(self.plane.kubeconfig)},
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+
+    def deliver(self, command: str, *options: str) -> tuple[str, str]:
+        """refused, stuck (in a hook) or applied, and what Helm says."""
+        done = self.helm(command, f"--timeout={HOOK_SECONDS}s", *options)
+        if done.returncode:
+            return ("stuck" if "deadline exceeded" in done.stderr else "refused"), done.stderr
+        return "applied", ""
+
+
+class Cluster(Chart):
     """Plays kubelets and a provisioner while the `with` block runs."""
 
     def __init__(self, plane: ControlPlane, helm: str, folder: Path) -> None:
-        self.plane, self.api, self.folder = plane, plane.api, folder
+        super().__init__(plane, helm, folder, NAMESPACE)
+        self.api = plane.api
         self.kubelets = Kubelets(Api(plane.server))
-        self._helm = helm
         self._over = threading.Event()
         self._machines = threading.Thread(target=self._play, daemon=True)
 
     def __enter__(self):
-        chart = self.folder / "chart"
-        (chart / "templates").mkdir(parents=True)
-        (chart / "Chart.yaml").write_text("apiVersion: v2\nname: shop\nversion: 1.0.0\n")
         self._machines.start()
         return self
 
@@ -147,32 +180,6 @@ class Cluster:
             path = f"{PATHS['Node']}/{node['metadata']['name']}"
             self.api.call("PATCH", path, {"spec": node["spec"]}, MERGE)
 
-    def write_chart(self, objects: list[Raw]) -> str:
-        """Returns what `helm template` prints."""
-        text = "".join(f"---\n{json.dumps(item, indent=1)}\n" for item in objects)
-        (self.folder / "chart" / "templates" / "all.yaml").write_text(text)
-        rendered = self.helm("template")
-        assert rendered.returncode == 0, rendered.stderr
-        return rendered.stdout
-
-    def helm(self, command: str, *options: str) -> subprocess.CompletedProcess[str]:
-        homes = {f"HELM_{name}_HOME": str(self.folder) for name in ("CACHE", "CONFIG", "DATA")}
-        homes["KUBECACHEDIR"] = str(self.folder / "cache")
-        return subprocess.run(
-            [self._helm, command, "shop", str(self.folder / "chart"), "-n", NAMESPACE, *options],
-            env={**os.environ, **homes, "KUBECONFIG": str(self.plane.kubeconfig)},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-
-    def deliver(self, command: str, *options: str) -> tuple[str, str]:
-        """refused, stuck (in a hook) or applied, and what Helm says."""
-        done = self.helm(command, f"--timeout={HOOK_SECONDS}s", *options)
-        if done.returncode:
-            return ("stuck" if "deadline exceeded" in done.stderr else "refused"), done.stderr
-        return "applied", ""
-
     def patch(self, item: Raw, patch: Raw) -> None:
         path = f"{PATHS[item['kind']]}/{item['metadata']['name']}?fieldManager=kubectl-patch"
         assert self.api.call("PATCH", path, patch, STATUS)[0] == 200
@@ -206,7 +213,7 @@ class Cluster:
             if state != seen:
                 seen, since, woken = state, time.monotonic(), False
             workloads = [item for kind in (*ROLLED_OUT, "Job") for item in self.items(kind)]
-            left = [item for item in workloads if not _is_complete(item)]
+            left = [item for item in workloads if not is_complete(item)]
             alive = [pod for pod in pods if pod["spec"].get("nodeName") not in self.kubelets.dead]
             if not any("deletionTimestamp" in pod["metadata"] for pod in alive):
                 if not left:
@@ -228,7 +235,7 @@ class Cluster:
             return
         its_pods = [pod for pod in pods if _belongs(pod, item)]
         running = sum(pod["status"].get("phase") == "Running" for pod in its_pods)
-        if _is_observed(item) and running == len(its_pods) == _counts(item)[0]:
+        if is_observed(item) and running == len(its_pods) == _counts(item)[0]:
             revisions = [each for each in self.items("ControllerRevision") if _belongs(each, item)]
             newest = max(revisions, key=lambda each: each["revision"])["metadata"]["name"]
             label = "controller-revision-hash"
@@ -275,7 +282,7 @@ def _belongs(part: Raw, item: Raw) -> bool:
     return any(owner["uid"] == item["metadata"]["uid"] for owner in owners)
 
 
-def _is_observed(item: Raw) -> bool:
+def is_observed(item: Raw) -> bool:
     return item["status"].get("observedGeneration") == item["metadata"]["generation"]
 
 
@@ -289,7 +296,7 @@ def _counts(item: Raw) -> list[int]:
     return [item["spec"]["replicas"], *(status.get(field, 0) for field in fields)]
 
 
-def _is_complete(item: Raw) -> bool:
+def is_complete(item: Raw) -> bool:
     if item["kind"] == "Job":
         return bool(item["status"].get("succeeded"))
-    return _is_observed(item) and len(set(_counts(item))) == 1
+    return is_observed(item) and len(set(_counts(item))) == 1

@@ -1,0 +1,57 @@
+"""Pods that a real control plane mutates, compared with those that kschedx simulates.
+
+    python -m tests.judges.admission record BINARIES pods COUNT SEED RECORDS.jsonl.gz
+    python -m tests.judges.admission judge RECORDS.jsonl.gz...
+
+BINARIES: a folder with etcd, kube-apiserver, kube-scheduler and kube-controller-manager, of
+Kubernetes 1.34 or later. `judge` needs no cluster. Its exit code is 1 if a pod is different.
+"""
+
+import sys
+import tempfile
+from collections import Counter
+from pathlib import Path
+
+from tests.judges.admission import compare_pods
+from tests.judges.admission.record_pods import record_pods
+from tests.judges.helm.record import read
+from tests.judges.live.control_plane import Raw
+
+RECORDERS = {"pods": record_pods}
+
+
+def judge_pod(record: Raw, folder: Path) -> list[str]:
+    said, shown = [], None
+    for how, differing in compare_pods.differences(record, folder).items():
+        said.append(f"pods, {how}: {compare_pods.verdict(record, differing)}")
+        if differing and differing != shown:
+            about = (
+                record["item"]["kind"],
+                *(record[k] for k in ("change", "history", "mutations")),
+            )
+            sys.stderr.write(f"{record['seed']} {about} {said[-1]}\n")
+            sys.stderr.writelines(f"    {name}: {text}\n" for name, text in differing.items())
+        shown = differing
+    return said
+
+
+def judge(*files: str) -> int:
+    counts: Counter[str] = Counter()
+    with tempfile.TemporaryDirectory() as folder:
+        for each in (each for file in files for each in read(Path(file))):
+            counts.update(judge_pod(each, Path(folder)))
+    sys.stdout.writelines(f"{n:4} {what}\n" for what, n in sorted(counts.items()))
+    return any(compare_pods.DIFFERENT in what for what in counts)
+
+
+def main(command: str = "", *arguments: str) -> int | str | None:
+    match command, arguments:
+        case "record", (binaries, what, count, seed, file) if what in RECORDERS:
+            return RECORDERS[what](Path(binaries), int(count), seed, Path(file))
+        case "judge", (_, *_):
+            return judge(*arguments)
+    return __doc__
+
+
+if __name__ == "__main__":
+    raise SystemExit(main(*sys.argv[1:]))

@@ -1,0 +1,170 @@
+"""Compares the pod that kschedx would create with the one that the real controller created."""
+
+import json
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import msgspec
+
+from kschedx.api.quantity import nano
+from kschedx.api.release import parse_release
+from kschedx.cluster.pod_creation import next_pod_of
+from kschedx.snapshot.admission.admit import Admission
+from kschedx.snapshot.files.load import apply_server_defaults, read_files
+from tests.judges.admission.mutations import INTERFACE, MAIN_RESOURCES, REQUIRED
+from tests.judges.helm.verdicts import kschedx
+from tests.judges.live.control_plane import Raw
+
+EQUAL, DIFFERENT, HIDDEN = "equal", "different", "cannot be learnt"
+CONTROLLERS_LABELS = (
+    "pod-template-hash",
+    "controller-revision-hash",
+    "pod-template-generation",
+    "statefulset.kubernetes.io/pod-name",
+    "apps.kubernetes.io/pod-index",
+    "controller-uid",
+    "job-name",
+    "batch.kubernetes.io/controller-uid",
+    "batch.kubernetes.io/job-name",
+)
+PLAIN_FIELDS = (
+    "nodeSelector",
+    "priority",
+    "priorityClassName",
+    "preemptionPolicy",
+    "runtimeClassName",
+    "schedulerName",
+    "hostNetwork",
+    "schedulingGates",
+    "resourceClaims",
+    "resources",
+)
+
+
+def simulated_pod(cluster: Path, manifest: Path, version: str) -> Raw:
+    """The pod that kschedx makes for the workload in the manifest, as JSON."""
+    server = parse_release(version)
+    snapshot, changed = (
+        apply_server_defaults(read_files([str(file)], complete=True), server)
+        for file in (cluster, manifest)
+    )
+    (item,) = (item for items in changed.objects.values() for item in items.values())
+    return json.loads(msgspec.json.encode(next_pod_of(item, Admission(snapshot, server))))
+
+
+def _pruned(value: Any) -> Any:
+    """JSON without the fields that are empty or zero, which mean the same as absent ones."""
+    if isinstance(value, dict):
+        return {key: kept for key, each in value.items() if (kept := _pruned(each))}
+    return [_pruned(each) for each in value] if isinstance(value, list) else value
+
+
+def _as_set(values: list[Raw]) -> list[str]:
+    return sorted({json.dumps(each, sort_keys=True) for each in values})
+
+
+def _without(value: Any, entry: Raw) -> Any:
+    """JSON in which no list has this entry."""
+    if isinstance(value, dict):
+        return {key: _without(each, entry) for key, each in value.items()}
+    return [_without(e, entry) for e in value if e != entry] if isinstance(value, list) else value
+
+
+def _amounts(prefix: str, amounts: Raw) -> Raw:
+    return {f"{prefix}.{name}": nano(value) / 10**9 for name, value in amounts.items()}
+
+
+def fields_of(pod: Raw, record: Raw) -> Raw:
+    """All that affects scheduling or quota, by the names under which differences are shown.
+
+    The real pod's hash is left out of selectors, where `matchLabelKeys` has put it. Another stays.
+    """
+    its_hash = record["pod"]["metadata"]["labels"].get("pod-template-hash")
+    own_revision = {"key": "pod-template-hash", "operator": "In", "values": [its_hash]}
+    spec, labels = _pruned(_without(pod["spec"], own_revision)), pod["metadata"]["labels"]
+    fields = {name: spec.get(name) for name in PLAIN_FIELDS} | spec.get("affinity", {})
+    fields |= _amounts("overhead", spec.get("overhead", {}))
+    fields["labels"] = {key: labels[key] for key in labels if key not in CONTROLLERS_LABELS}
+    tolerations = spec.get("tolerations", [])
+    if record["item"]["kind"] == "DaemonSet":
+        tolerations = [t for t in tolerations if not t["key"].startswith("node.kubernetes.io/")]
+        fields |= _daemon_affinity(fields.pop("nodeAffinity", {}), record)
+    fields["tolerations"] = _as_set(tolerations)
+    fields["topologySpreadConstraints"] = _as_set(spec.get("topologySpreadConstraints", []))
+    fields["order of initContainers"] = [each["name"] for each in spec.get("initContainers", ())]
+    fields["names of containers"] = sorted(each["name"] for each in spec["containers"])
+    for each in (*spec.get("initContainers", ()), *spec["containers"]):
+        fields |= {f"{each['name']}.{key}": each.get(key) for key in ("ports", "restartPolicy")}
+        for side, amounts in each.get("resources", {}).items():
+            fields |= _amounts(f"{each['name']}.{side}", amounts)
+    return _pruned(fields)
+
+
+def _daemon_affinity(affinity: Raw, record: Raw) -> Raw:
+    """The controller replaces the template's required terms by the name of a node that meets them.
+
+    So they count as present, and the name of the real pod's node does not.
+    """
+
+    def terms(spec: Raw) -> list[Raw]:
+        required = spec.get("affinity", {}).get("nodeAffinity", {}).get(REQUIRED, {})
+        return required.get("nodeSelectorTerms", [])
+
+    def requirements(terms: list[Raw], kind: str) -> list[Raw]:
+        return [each for term in terms for each in term.get(kind, ())]
+
+    own = affinity.pop(REQUIRED, {}).get("nodeSelectorTerms", [])
+    written = terms(record["item"]["spec"]["template"]["spec"])
+    its_node = requirements(terms(record["pod"]["spec"]), "matchFields")
+    nodes = [each for each in requirements(own, "matchFields") if each not in its_node]
+    required = [*requirements([*own, *written], "matchExpressions"), *nodes]
+    return {"nodeAffinity": affinity, "required nodeAffinity": _as_set(required)}
+
+
+def hidden_fields(record: Raw) -> Iterator[str]:
+    """The amounts that a mutator overwrites, and that the new template sets to something new.
+
+    The running pods show what became of the old value. They do not show whether the mutator sets
+    a constant, scales the value, or only fills it in.
+    """
+    old, new = (
+        record[key]["spec"]["template"]["spec"]["containers"][0] for key in ("before", "item")
+    )
+
+    def given(container: Raw, side: str, name: str) -> str | None:
+        resources = container["resources"]
+        return resources.get(side, {}).get(name) or resources.get("limits", {}).get(name)
+
+    for _, field, _ in (*record["policy"], *record["webhook"]) if record["switchedOn"] else ():
+        *parent, side, name = ("", *field)
+        if tuple(parent[1:]) != MAIN_RESOURCES or name == INTERFACE:
+            continue
+        if given(old, side, name) != given(new, side, name):
+            yield f"{new['name']}.{side}.{name}"
+            if given(new, "requests", name) is None:  # the request then follows the limit
+                yield f"{new['name']}.requests.{name}"
+
+
+def differences(record: Raw, folder: Path) -> dict[str, dict[str, str]]:
+    """For each way to give kschedx the objects, the fields that differ, with both values."""
+    dump, snapshot, manifest = (folder / f"{name}.json" for name in ("dump", "snapshot", "item"))
+    dump.write_text(json.dumps(record["dump"]))
+    manifest.write_text(json.dumps(record["item"]))
+    version = record["version"]
+    kschedx("snapshot", str(snapshot), "-f", str(dump), "--complete", "--k8s-version", version)
+    real, found = fields_of(record["pod"], record), {}
+    for how, cluster in (("dump", dump), ("snapshot", snapshot)):
+        ours = fields_of(simulated_pod(cluster, manifest, version), record)
+        found[how] = {
+            name: f"really {real.get(name)}, simulated {ours.get(name)}"
+            for name in sorted(real.keys() | ours.keys())
+            if real.get(name) != ours.get(name)
+        }
+    return found
+
+
+def verdict(record: Raw, differing: dict[str, str]) -> str:
+    if not differing:
+        return EQUAL
+    return HIDDEN if differing.keys() <= set(hidden_fields(record)) else DIFFERENT

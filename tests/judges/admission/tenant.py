@@ -1,0 +1,213 @@
+"""One case's share of a control plane: a namespace, its mutators and its nodes."""
+
+import contextlib
+import gzip
+import json
+import sys
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from tests.judges.admission.mutations import INTERFACE, Edit, Injector
+from tests.judges.admission.mutators import PROBE, SERVER_OPTIONS, Webhook, policy_objects
+from tests.judges.helm import release
+from tests.judges.helm.record import read
+from tests.judges.live.control_plane import MERGE, Api, ControlPlane, Raw
+from tests.judges.live.machines import Machines
+from tests.judges.live.rollout_objects import HOST
+
+LOOK_SECONDS = 0.5
+MAX_WAIT_SECONDS = 240
+WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet", "Job")
+_ADMISSION = "/apis/admissionregistration.k8s.io"
+_MUTATORS = {
+    "MutatingWebhookConfiguration": f"{_ADMISSION}/v1/mutatingwebhookconfigurations",
+    "MutatingAdmissionPolicy": f"{_ADMISSION}/v1beta1/mutatingadmissionpolicies",
+    "MutatingAdmissionPolicyBinding": f"{_ADMISSION}/v1beta1/mutatingadmissionpolicybindings",
+}
+_WITHOUT_GRACE = "gracePeriodSeconds=0&propagationPolicy=Background"
+_OWNED = (*WORKLOADS, "ReplicaSet", "ControllerRevision", "Pod")
+_LISTED = ("Namespace", "Node", "PriorityClass", "RuntimeClass", "LimitRange", "ResourceQuota")
+PATHS = {
+    **{kind: release.PATHS[kind] for kind in (*_LISTED, *_OWNED, "Event")},
+    "PodDisruptionBudget": f"/apis/policy/v1/namespaces/{release.NAMESPACE}/poddisruptionbudgets",
+    **_MUTATORS,
+}
+_SHARED = (
+    ("PriorityClass", "high", {"value": 1000}),
+    ("PriorityClass", "low", {"value": 10}),
+    ("PriorityClass", "patient", {"value": 500, "preemptionPolicy": "Never"}),
+    ("RuntimeClass", "sandbox", {"handler": "runsc", "overhead": {"podFixed": {"cpu": "120m"}}}),
+)
+
+
+class Platform(NamedTuple):
+    """What all cases share."""
+
+    plane: ControlPlane
+    webhook: Webhook
+    binaries: Path
+    folder: Path
+
+
+class Tenant:
+    """A namespace of this name. The objects outside it have the name as their label "case"."""
+
+    def __init__(self, platform: Platform, name: str) -> None:
+        self.platform, self.name = platform, name
+        self.api = Api(platform.plane.server)
+        self.nodes_of = name
+        """The case whose nodes this one uses."""
+
+    def __enter__(self):
+        self.create("Namespace", self.name)
+        return self
+
+    def __exit__(self, *_) -> None:
+        """The namespace stays, because its deletion costs a request for each kind."""
+        self._delete_mutators()
+        for kind in _OWNED:
+            self.api.call("DELETE", f"{self.path(kind)}?{_WITHOUT_GRACE}")
+        self.api.call("DELETE", f"{self.path('Node')}?labelSelector=case={self.name}")
+        self.api.close()
+
+    def path(self, kind: str, name: str = "") -> str:
+        path = PATHS[kind].replace(f"/{release.NAMESPACE}/", f"/{self.name}/")
+        return f"{path}/{name}".rstrip("/")
+
+    def create(self, kind: str, name: str, labels: Raw | None = None, **fields: Any) -> None:
+        metadata = {"name": name, "labels": {"case": self.name, **(labels or {})}}
+        self.api.create(self.path(kind), {"metadata": metadata, **fields})
+
+    def add(self, item: Raw) -> None:
+        self.api.create(self.path(item["kind"]), item)
+
+    def patch(self, kind: str, name: str, change: Raw) -> None:
+        status, said = self.api.call("PATCH", self.path(kind, name), change, MERGE)
+        assert status < 300, said
+
+    def delete(self, item: Raw) -> None:
+        self.api.call(
+            "DELETE", f"{self.path(item['kind'], item['metadata']['name'])}?{_WITHOUT_GRACE}"
+        )
+
+    def items(self, kind: str) -> list[Raw]:
+        owner = self.nodes_of if kind == "Node" else self.name
+        is_own = kind in ("Namespace", "Node", *_MUTATORS)
+        query = f"?labelSelector=case={owner}" if is_own else ""
+        listed = self.api.call("GET", self.path(kind) + query)[1]
+        return [{"apiVersion": listed["apiVersion"], "kind": kind, **i} for i in listed["items"]]
+
+    def dump(self) -> Raw:
+        """The objects as the API server lists them. Of the events, only warnings are kept."""
+        items = [item for kind in PATHS for item in self.items(kind)]
+        kept = [item for item in items if item["kind"] != "Event" or item["type"] == "Warning"]
+        return {"apiVersion": "v1", "kind": "List", "items": kept}
+
+    def version(self) -> str:
+        return self.api.call("GET", "/version")[1]["gitVersion"]
+
+    def add_node(self, name: str, labels: Raw, taints: tuple[Raw, ...] = (), **room: str) -> None:
+        room = {"cpu": "900", "memory": "900Gi", "pods": "900", INTERFACE: "900", **room}
+        ready = [{"type": "Ready", "status": "True"}]
+        status = {"capacity": room, "allocatable": room, "conditions": ready}
+        self.create("Node", name, {HOST: name, **labels}, status=status)
+        # Admission adds the taint not-ready, and no controller here removes it.
+        self.patch("Node", name, {"spec": {"taints": taints}})
+
+    def wait_for(self, what: str, find: Callable[[], Any]) -> Any:
+        until = time.monotonic() + MAX_WAIT_SECONDS
+        while not (found := find()):
+            assert time.monotonic() < until, f"{self.name} waits in vain for {what}"
+            time.sleep(LOOK_SECONDS)
+        return found
+
+    def dry_run(self, template: Raw) -> Raw:
+        """The pod that the API server would store, or its refusal."""
+        pod = {**template, "metadata": {**template["metadata"], "name": PROBE}}
+        return self.api.call("POST", f"{self.path('Pod')}?dryRun=All", pod)[1]
+
+    def mutate(self, injector: Injector, policy: list[Edit], webhook: list[Edit]) -> None:
+        """Replaces the mutators, and returns when new pods get exactly these edits."""
+        self._delete_mutators()
+        self._await_mutators(injector, set())
+        if injector.place == "namespace":
+            labels = injector.switch if policy or webhook else dict.fromkeys(injector.switch)
+            self.patch("Namespace", self.name, {"metadata": {"labels": labels}})
+        objects = policy_objects(self.name, injector, policy) if policy else {}
+        if webhook:
+            objects |= self.platform.webhook.objects(self.name, injector, webhook)
+        for kind, fields in objects.items():
+            self.create(kind, self.name, **fields)
+        active = {"policy": policy, "webhook": webhook}
+        self._await_mutators(injector, {f"{PROBE}-{name}" for name in active if active[name]})
+
+    def _delete_mutators(self) -> None:
+        for kind in _MUTATORS:
+            self.api.call("DELETE", self.path(kind, self.name))
+
+    def _await_mutators(self, injector: Injector, marks: set[str]) -> None:
+        metadata = {"labels": injector.switch, "annotations": injector.switch}
+        probe = {"metadata": metadata, "spec": {"containers": [{"name": "c", "image": "c"}]}}
+
+        def are_in_effect() -> bool:
+            pod = self.dry_run(probe)
+            assert pod.get("code") not in (403, 422), pod["message"]
+            seen = {key for key in pod["metadata"].get("annotations", ()) if key.startswith(PROBE)}
+            return pod["kind"] == "Pod" and seen == marks
+
+        self.wait_for("its mutators", are_in_effect)
+
+    def replace_a_pod(self, pod: Raw) -> Raw:
+        """Returns the replacement, whose creation time is later than that of all other pods."""
+        time.sleep(1.1)
+        known = {each["metadata"]["uid"] for each in self.items("Pod")}
+        self.delete(pod)
+        return self.wait_for(
+            "a replacement",
+            lambda: [p for p in self.items("Pod") if p["metadata"]["uid"] not in known],
+        )[0]
+
+
+@contextlib.contextmanager
+def running_platform(binaries: Path) -> Iterator[Platform]:
+    """A control plane with a webhook and with stand-ins for the kubelets."""
+    with (
+        tempfile.TemporaryDirectory() as name,
+        Webhook(Path(name) / "webhook") as webhook,
+        ControlPlane(
+            binaries, Path(name), controllers=True, server_options=SERVER_OPTIONS
+        ) as plane,
+        ThreadPoolExecutor(1) as thread,
+    ):
+        for kind, its_name, fields in _SHARED:
+            plane.api.create(PATHS[kind], {"metadata": {"name": its_name}, **fields})
+        machines, ended = Machines(Api(plane.server)), threading.Event()
+
+        def act() -> None:
+            while not ended.wait(LOOK_SECONDS):
+                machines.act()
+
+        kubelets = thread.submit(act)
+        try:
+            yield Platform(plane, webhook, binaries, Path(name))
+        finally:
+            ended.set()
+            kubelets.result()
+
+
+def write_records(file: Path, count: int, at_once: int, play: Callable[[int], Raw]) -> None:
+    """Adds to the file until it has `count` records, so an interrupted run can be continued."""
+    first = len(read(file)) if file.exists() else 0
+    pool = ThreadPoolExecutor(at_once)
+    try:
+        for each in pool.map(play, range(first, count)):
+            sys.stderr.write(f"{each['time']} recorded {each['seed']}\n")
+            with file.open("ab") as out:
+                out.write(gzip.compress(f"{json.dumps(each)}\n".encode(), mtime=0))
+    finally:
+        pool.shutdown(cancel_futures=True)
