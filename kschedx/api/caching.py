@@ -22,3 +22,19 @@ def cached_for_last(build: Callable[[K], V]) -> Callable[[K], V]:
         return known[1]
 
     return cached
+
+
+def cached_for_recent(build: Callable[[K], V], size: int) -> Callable[[K], V]:
+    """Remember the results for the last `size` arguments, which need not be hashable.
+
+    Arguments are compared with ==. That is fast for tuples and lists that share their items.
+    """
+    recent: list[tuple[K, V]] = []
+
+    def cached(argument: K) -> V:
+        known = next((entry for entry in recent if entry[0] == argument), None)
+        known = known or (argument, build(argument))
+        recent[:] = [known, *(entry for entry in recent if entry is not known)][:size]
+        return known[1]
+
+    return cached

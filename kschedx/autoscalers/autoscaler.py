@@ -53,3 +53,9 @@ class Autoscaler(Protocol):
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that the autoscaler would add for these pods."""
+
+    def may_add_for(self, pod: Pod) -> bool:
+        """Return False only if no node that the autoscaler could add would take the pod.
+
+        The result does not depend on the cluster's pods, and False also holds with more nodes.
+        """

@@ -9,13 +9,15 @@ start in any of them.
 """
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
+from itertools import chain
 from typing import Final
 
 from kschedx.api.cluster_autoscaler import NodeGroupStatus
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.autoscalers.autoscaler import AddedNode, new_names
 from kschedx.cluster.daemon_pods import first_pods
@@ -55,7 +57,7 @@ _EXPENDABLE_PRIORITY_CUTOFF: Final = -10
 """Priority below which the autoscaler ignores pods (--expendable-pods-priority-cutoff)."""
 
 
-class NodeGroup(Record):
+class NodeGroup(Record, dict=True):
     """A group of similar nodes, with the status that the autoscaler reports for it."""
 
     name: str
@@ -117,8 +119,9 @@ class NodeGroup(Record):
             return Obstacle.FAULT
         return obstacle_in(self.status.scale_up.backoff_info.error_code)
 
+    @cached_property
     def templates(self) -> dict[str, list[NodeView]]:
-        """Return example nodes that show what the group's next node may look like, keyed by zone.
+        """Example nodes that show what the group's next node may look like, keyed by zone.
 
         Each zone has one Ready node for each distinct combination of size and taints.
         """
@@ -243,14 +246,14 @@ class NodeGroupAnswers:
                     break
             else:
                 name = next(names)
+                may_take = self._may_take(pod)
                 for number, group in enumerate(groups):
-                    likes = next(iter(group.templates().values()), [])
+                    likes = next(iter(group.templates.values()), [])
                     if not likes or group.status is None or group.skip_reason:
                         continue
-                    nodes = [
-                        with_group_label(clone_node(like.node, name), group.status)
-                        for like in likes
-                    ]
+                    nodes = [_new_node(like, name, group) for like in likes]
+                    if not all(map(may_take, nodes)):
+                        continue
                     larger = [
                         cluster.with_objects([node, *first_pods(node, like, cluster)])
                         for node, like in zip(nodes, likes, strict=True)
@@ -262,6 +265,28 @@ class NodeGroupAnswers:
                         break
         return ordered
 
+    def may_add_for(self, pod: Pod) -> bool:
+        return any(map(self._may_take(pod), self._next_nodes))
+
+    @cached_property
+    def _next_nodes(self) -> list[Node]:
+        """Each kind of node that a group could get."""
+        name = next(new_names(self._cluster))
+        return [
+            _new_node(like, name, group)
+            for group in self._groups
+            if not group.skip_reason
+            for like in chain.from_iterable(group.templates.values())
+        ]
+
+    def _may_take(self, pod: Pod) -> Callable[[Node], bool]:
+        """Return a quick test that fails for a node that rejects the pod even when it is empty."""
+        try:
+            rules = self._scheduler.rules(self._cluster.view(pod), self._cluster)
+        except CycleError:
+            return lambda node: True
+        return lambda node: not rules.rejected_by_node_alone(NodeView(node))
+
     def _fits(self, pod: Pod, node: str, cluster: ClusterView) -> bool:
         try:
             return self._scheduler.rules(cluster.view(pod), cluster).fits(cluster.nodes[node])
@@ -269,7 +294,7 @@ class NodeGroupAnswers:
             return False
 
     def _ask(self, group: NodeGroup, pod: Pod, *, with_fixes: bool) -> GroupAnswer:
-        templates = group.templates()
+        templates = group.templates
         if not templates:
             return _without_template(group)
         reasons = {
@@ -352,6 +377,11 @@ class NodeGroupAnswers:
         """Return why a new copy of the node `like` would reject the pod; empty if the pod fits."""
         edit = AddNode.of(like)
         return rejection(pod, edit.name, edit.apply_to_cluster(self._cluster), self._scheduler)
+
+
+def _new_node(like: NodeView, name: str, group: NodeGroup) -> Node:
+    node = clone_node(like.node, name)
+    return node if group.status is None else with_group_label(node, group.status)
 
 
 def _without_template(group: NodeGroup) -> GroupAnswer:

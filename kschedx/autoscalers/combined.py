@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.api.record import cached_property, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.forecasts.scale_up import ScaleUp
@@ -25,11 +25,15 @@ class TwoAutoscalers:
         self._second = second
         self._cluster = cluster
 
+    @cached_property
+    def _second_model(self) -> Autoscaler:
+        return self._second(self._cluster)
+
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
         answer = self._first.answer(pod, with_fixes=with_fixes)
         if answer.adds:
             return answer
-        other = self._second(self._cluster).answer(pod, with_fixes=with_fixes)
+        other = self._second_model.answer(pod, with_fixes=with_fixes)
         if _closeness(other) > _closeness(answer):
             answer, other = other, answer
         if answer.adds or not other.headline:
@@ -48,6 +52,9 @@ class TwoAutoscalers:
             return ordered
         larger = self._cluster.with_objects([added.node for added in ordered])
         return [*ordered, *self._second(larger).plan(left)]
+
+    def may_add_for(self, pod: Pod) -> bool:
+        return self._first.may_add_for(pod) or self._second_model.may_add_for(pod)
 
 
 def _closeness(answer: ScaleUp) -> tuple[bool, bool, bool]:

@@ -72,7 +72,7 @@ def _karpenter(
 
         return UnreadNodePools
     from kschedx.autoscalers.catalogue import catalogue
-    from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings
+    from kschedx.autoscalers.karpenter.provisioner import Provisioner
     from kschedx.autoscalers.karpenter_answer import KarpenterAnswers
     from kschedx.snapshot.instance_types import ec2_instance_types
 
@@ -80,10 +80,10 @@ def _karpenter(
         partial(catalogue, snapshot, ec2_instance_types, settings.instance_types)
     )
 
+    provisioner = cache(lambda: Provisioner(cached_catalogue().machines))
+
     def karpenter(cluster: ClusterView) -> Autoscaler:
-        return KarpenterAnswers(
-            cluster, scheduler, cached_catalogue(), KarpenterSettings(), on_progress
-        )
+        return KarpenterAnswers(cluster, scheduler, cached_catalogue(), provisioner(), on_progress)
 
     return karpenter
 

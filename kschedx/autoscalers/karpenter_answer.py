@@ -21,10 +21,9 @@ from kschedx.autoscalers.autoscaler import AddedNode, new_names
 from kschedx.autoscalers.catalogue import Catalogue, node_class_of
 from kschedx.autoscalers.cluster_autoscaler import rejection
 from kschedx.autoscalers.karpenter import candidates, room
-from kschedx.autoscalers.karpenter.existing import StateNode, state_nodes
 from kschedx.autoscalers.karpenter.machines import UNPRICED, sort_by_price
 from kschedx.autoscalers.karpenter.planned import PlannedNode, Template, node_of, node_of_claim
-from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings, Plan, plan, request_of
+from kschedx.autoscalers.karpenter.provisioner import Plan, Provisioner, request_of
 from kschedx.autoscalers.karpenter.reasons import explain_refusal
 from kschedx.autoscalers.karpenter.refusals import (
     Clashes,
@@ -40,6 +39,7 @@ from kschedx.autoscalers.karpenter.refusals import (
 )
 from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.volumes import unread_kind
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.node_view import NodeView
@@ -96,13 +96,14 @@ class KarpenterAnswers:
         cluster: ClusterView,
         scheduler: Scheduler,
         catalogue: Catalogue,
-        settings: KarpenterSettings,
+        provisioner: Provisioner,
         on_progress: OnProgress = no_progress,
     ) -> None:
         self._cluster = cluster
         self._scheduler = scheduler
         self._catalogue = catalogue
-        self._settings = settings
+        self._provisioner = provisioner
+        self._plan = provisioner.plan
         self._on_progress = on_progress
         self._served_if_free: dict[str, set[str]] = {}
 
@@ -172,7 +173,7 @@ class KarpenterAnswers:
         ]
         made += [
             (node_of_claim(node.claim), list(planned.existing[node.name]))
-            for node in state_nodes(snapshot)
+            for node in planned.starting
             if node.node is None and node.claim is not None and node.name in planned.existing
             if node.labels.get(NODE_POOL) in healthy
         ]
@@ -180,13 +181,13 @@ class KarpenterAnswers:
             AddedNode(node, node, tuple(pod.key for pod in its_pods)) for node, its_pods in made
         ]
 
+    def may_add_for(self, pod: Pod) -> bool:
+        return self._provisioner.may_add_for(pod, self._cluster.snapshot)
+
     @cached_property
     def _current_plan(self) -> Plan:
         on_progress = partial(self._on_progress, "pods planned by Karpenter")
-        return plan(self._cluster.snapshot, self._catalogue.machines, self._settings, on_progress)
-
-    def _plan(self, snapshot: Snapshot) -> Plan:
-        return plan(snapshot, self._catalogue.machines, self._settings)
+        return self._plan(self._cluster.snapshot, on_progress)
 
     def _scheduler_rejection(self, node: PlannedNode, pod: Pod) -> str:
         """Return why the scheduler would reject the new node for the pod; empty if it would not."""
@@ -200,8 +201,7 @@ class KarpenterAnswers:
     def _starting_machine(self, planned: Plan, pod: Pod) -> StateNode | None:
         """Return the node or NodeClaim that is still starting and is expected to take the pod."""
         name = _expected_on(planned, pod)
-        nodes = state_nodes(self._cluster.snapshot) if name else ()
-        return next((node for node in nodes if node.name == name and not node.initialized), None)
+        return next((node for node in planned.starting if node.name == name), None)
 
     def _notes(self, planned: Plan, pod: Pod) -> Iterator[str]:
         reasons = planned.refusals_of(pod).values()
@@ -228,7 +228,7 @@ class KarpenterAnswers:
     def _answers(
         self, planned: Plan, pod: Pod, snapshot: Snapshot, limits: SearchLimits | None
     ) -> Iterator[GroupAnswer]:
-        request = request_of(pod, snapshot, self._settings)
+        request = request_of(pod, snapshot, self._provisioner.settings)
         for name, reason in planned.refusals_of(pod).items():
             template = planned.templates[name]
             edits = list(_remedies(reason, template, request))

@@ -31,3 +31,6 @@ class UnreadNodePools:
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         return ()
+
+    def may_add_for(self, pod: Pod) -> bool:
+        return False

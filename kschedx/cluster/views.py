@@ -379,7 +379,13 @@ class ClusterView:
         return self._without(gone).with_snapshot(release_devices(ended, self.snapshot))
 
     def _without(self, gone: Collection[str]) -> ClusterView:
-        hosts = [name for name, view in self.nodes.items() for pod in view.pods if pod.key in gone]
+        hosts = [
+            name
+            for namespace in {key.partition("/")[0] for key in gone}
+            for name, pods in self.pods_in_namespace(namespace).items()
+            for pod in pods
+            if pod.key in gone
+        ]
         nodes = {
             name: self.nodes[name].without(pod for pod in self.nodes[name].pods if pod.key in gone)
             for name in dict.fromkeys(hosts)

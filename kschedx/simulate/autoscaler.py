@@ -11,8 +11,8 @@ from functools import partial
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.autoscalers.autoscaler import AddedNode
+from kschedx.api.record import Record, replace
+from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -25,6 +25,7 @@ from kschedx.simulate.control_plane import Autoscaling
 from kschedx.simulate.events import AUTOSCALER
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
+from kschedx.snapshot.snapshot import Snapshot
 
 SCAN_SECONDS: Final = 10
 MAX_NODES_FOR_ONE_POD: Final = 3
@@ -37,7 +38,7 @@ which nodes suit it. The pod is then reported as not checked.
 
 def cluster_now(world: World) -> ClusterView:
     """Return the cluster view, with its snapshot updated to the simulation's current pods."""
-    pods = {key: live.pod for key, live in world.store.pods.items()}
+    pods = {key: live.view.pod for key, live in world.store.pods.items()}
     snapshot = replace(world.snapshot, objects={**world.snapshot.objects, Pod: pods})
     return world.cluster.with_snapshot(snapshot)
 
@@ -101,6 +102,14 @@ def scale_up(world: World, pod: Pod) -> ScaleUp | None:
     return replace(answer, trouble=f"it {failure.state}" if failure.state else failure.message)
 
 
+class _Chances(Record):
+    """Whether pods may get a new node, while the nodes and claims are those of `snapshot`."""
+
+    snapshot: Snapshot
+    model: Autoscaler
+    by_pod: dict[str, tuple[Pod, bool]]
+
+
 class AutoscalerLoop:
     """Scans the pending pods of one simulation, and adds the nodes that the autoscaler orders."""
 
@@ -112,6 +121,7 @@ class AutoscalerLoop:
         self._ordered: Counter[str] = Counter()
         """The number of nodes that were ordered for each pod, by the pod's uid."""
         self.nodes_ordered = 0
+        self._chances: _Chances | None = None
         self._scan_planned = False
         self._seen: tuple[object, Seconds] = ((), -1)
         """The pending pods and the time of the cluster's latest change, as of the last scan.
@@ -158,8 +168,10 @@ class AutoscalerLoop:
                     "and the scheduler takes none of them"
                 )
                 world.not_checked[live.key] = why
+        if not any(map(self._may_add_for, pods)):
+            return
         asked = {pod.key for pod in pods}
-        for ordered in self._autoscaling.of(self._cluster()).plan(pods) if pods else ():
+        for ordered in self._autoscaling.of(self._cluster()).plan(pods):
             # Karpenter plans for every pending pod, also for those that have had their nodes.
             if asked.isdisjoint(ordered.pods):
                 continue
@@ -169,14 +181,29 @@ class AutoscalerLoop:
             due = world.now + self._autoscaling.node_start_seconds
             world.event_queue.add(due, AUTOSCALER, partial(self._join, ordered))
 
+    def _may_add_for(self, pod: Pod) -> bool:
+        """Return False for a pod that gets no node as long as only pods change.
+
+        Most clusters have such a pod, and every scan would plan for it in vain.
+        """
+        cluster = self._world.cluster
+        if self._chances is None or self._chances.snapshot is not cluster.snapshot:
+            self._chances = _Chances(cluster.snapshot, self._autoscaling.of(cluster), {})
+        known = self._chances.by_pod.get(pod.key)
+        if known is None or known[0] is not pod:
+            known = self._chances.by_pod[pod.key] = pod, self._chances.model.may_add_for(pod)
+        return known[1]
+
     def _served(self, pods: Iterable[LivePod]) -> Iterator[LivePod]:
         """Yield the pods, except those whose node must come from a broken autoscaler."""
         world, failures = self._world, dict[object, Failure | None]()
         needs = {name: Need(NeedKind.NODE, name) for name in (KARPENTER, CLUSTER_AUTOSCALER)}
         for live in pods:
             key = (live.owner, live.revision) if live.owner is not None else live.key
-            if key not in failures and any(map(world.actors.may_fail, needs.values())):
-                answer = scale_up(world, live.pod)
+            if key not in failures:
+                may_fail = map(world.actors.may_fail, needs.values())
+                is_asked = self._may_add_for(live.pod) and any(may_fail)
+                answer = scale_up(world, live.pod) if is_asked else None
                 need = needs.get(answer.autoscaler) if answer and answer.node else None
                 failures[key] = world.actors.failure(need, live.pod) if need else None
             failure = failures.get(key)

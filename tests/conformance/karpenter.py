@@ -14,7 +14,7 @@ from kschedx.api.karpenter import InstanceType
 from kschedx.api.pod import Pod
 from kschedx.autoscalers.karpenter.machines import UNPRICED, parse_instance_type, sort_by_price
 from kschedx.autoscalers.karpenter.planned import PlannedNode
-from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings, Plan, plan
+from kschedx.autoscalers.karpenter.provisioner import KarpenterSettings, Plan, Provisioner
 from kschedx.autoscalers.karpenter.refusals import NodePoolRefusals, NoInstanceType, PassedChecks
 from kschedx.autoscalers.karpenter.requirements import (
     KarpenterRequirement,
@@ -47,7 +47,9 @@ def replay_line(line: bytes) -> dict[str, Any]:
         respect_preferences="--preference-policy=Ignore" not in case.args,
         strict_min_values="--min-values-policy=BestEffort" not in case.args,
     )
-    found = plan(snapshot, tuple(map(parse_instance_type, case.instance_types)), settings)
+    found = Provisioner(tuple(map(parse_instance_type, case.instance_types)), settings).plan(
+        snapshot
+    )
     before = snapshot.all(Pod)
     placed = [pod for pods in found.existing.values() for pod in pods]
     placed += [pod for node in found.new for pod in node.pods]

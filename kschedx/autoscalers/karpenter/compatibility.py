@@ -32,6 +32,20 @@ def _accepts_absence(requirement: KarpenterRequirement) -> bool:
     return requirement.operator in (NOT_IN, DOES_NOT_EXIST)
 
 
+def is_met(node: Requirements, pod: Requirements, well_known: Collection[str] = ()) -> bool:
+    """Return whether `mismatch` finds nothing, without the work of saying what it finds."""
+    return _unknown_label(node, pod, well_known) is None and are_compatible(node, pod)
+
+
+def _unknown_label(
+    node: Requirements, pod: Requirements, well_known: Collection[str]
+) -> str | None:
+    for key, requirement in pod.items():
+        if key not in node and not _accepts_absence(requirement) and key not in well_known:
+            return key
+    return None
+
+
 def mismatch(
     node: Requirements, pod: Requirements, well_known: Collection[str] = ()
 ) -> UnknownLabel | Clashes | None:
@@ -40,9 +54,9 @@ def mismatch(
     The pod may require a label in `well_known` even if the node does not define it. A node that is
     not created yet can still get any value for such a label.
     """
-    for key, requirement in pod.items():
-        if key not in node and not _accepts_absence(requirement) and key not in well_known:
-            return UnknownLabel(key, _similar_label(node, key, well_known))
+    key = _unknown_label(node, pod, well_known)
+    if key is not None:
+        return UnknownLabel(key, _similar_label(node, key, well_known))
     return clash(node, pod)
 
 

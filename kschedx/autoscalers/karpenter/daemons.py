@@ -5,19 +5,24 @@ pkg/controllers/provisioning/{provisioner,scheduling/scheduler}.go (v1.15.0),
 buildDaemonOverheadGroups.
 """
 
-from collections.abc import Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Affinity, NodeAffinity, Pod
-from kschedx.api.record import replace
+from kschedx.api.record import cached_property, replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.autoscalers.karpenter import room
-from kschedx.autoscalers.karpenter.compatibility import are_compatible, mismatch
-from kschedx.autoscalers.karpenter.existing import StateNode
-from kschedx.autoscalers.karpenter.machines import DaemonOverheadGroup, ParsedInstanceType
+from kschedx.autoscalers.karpenter.compatibility import is_met
+from kschedx.autoscalers.karpenter.machines import (
+    DaemonOverheadGroup,
+    InstanceTypeFilter,
+    ParsedInstanceType,
+)
 from kschedx.autoscalers.karpenter.request import ANY_PREFERENCE, without_first_term
-from kschedx.autoscalers.karpenter.requirements import Requirements, of_labels, of_pod
+from kschedx.autoscalers.karpenter.requirements import Requirements, of_pod
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.topology import untolerated_taints
 from kschedx.cluster.daemon_pods import default_requests_to_limits
 from kschedx.cluster.ownership import workload_kind
@@ -33,39 +38,37 @@ class DaemonPods:
     instance types are then checked without that term.
     """
 
-    def __init__(self, snapshot: Snapshot) -> None:
-        by_owner: dict[str, Pod] = {}
-        for pod in snapshot.all(Pod).values():
-            owner = pod.metadata.controller
-            if owner is not None and workload_kind(owner).one_per_node:
-                newest = by_owner.get(owner.uid)
-                if newest is None or _creation_time(pod) > _creation_time(newest):
-                    by_owner[owner.uid] = pod
-        self._pods = [
-            _pod_of(daemon_set, by_owner.get(daemon_set.metadata.uid))
-            for daemon_set in snapshot.all(DaemonSet).values()
-        ]
-        self._pods = [pod for pod in self._pods if not pod.spec.resource_claims]
+    def __init__(self, pods: Iterable[Pod]) -> None:
+        self._pods = list(pods)
 
     def groups(
         self,
         node_pool: NodePool,
         requirements: Requirements,
-        machines: Iterable[ParsedInstanceType],
+        machines: Sequence[ParsedInstanceType],
+        market: InstanceTypeFilter,
     ) -> tuple[DaemonOverheadGroup, ...]:
         """Group the NodePool's instance types by the set of DaemonSets that would run on them."""
-        taints = node_pool.spec.template.spec.taints
-        by_daemons: dict[tuple[str, ...], tuple[list[ParsedInstanceType], list[Pod]]] = {}
-        for machine in machines:
-            here = [
-                self._pods[index]
-                for index in range(len(self._pods))
-                if not untolerated_taints(taints, self._add_toleration(index).spec.tolerations)
-                and self._runs_on(index, machine, requirements, well_known(node_pool.provider))
-            ]
-            key = tuple(sorted(pod.key for pod in here))
-            by_daemons.setdefault(key, ([], here))[0].append(machine)
-        return tuple(DaemonOverheadGroup.of(types, pods) for types, pods in by_daemons.values())
+        taints, labels = node_pool.spec.template.spec.taints, well_known(node_pool.provider)
+
+        def types_for(pod: Pod) -> Collection[ParsedInstanceType]:
+            wanted = of_pod(pod, preferences=False)
+            return (
+                market.compatible_types(wanted)[0] if is_met(requirements, wanted, labels) else ()
+            )
+
+        running: dict[ParsedInstanceType, list[int]] = {machine: [] for machine in machines}
+        for index in range(len(self._pods)):
+            if not untolerated_taints(taints, self._add_toleration(index).spec.tolerations):
+                for machine in self._runs_on(index, machines, types_for):
+                    running[machine].append(index)
+        by_daemons: dict[tuple[int, ...], list[ParsedInstanceType]] = {}
+        for machine, indexes in running.items():
+            by_daemons.setdefault(tuple(indexes), []).append(machine)
+        return tuple(
+            DaemonOverheadGroup.of(types, [self._pods[index] for index in indexes])
+            for indexes, types in by_daemons.items()
+        )
 
     def _add_toleration(self, index: int) -> Pod:
         pod = self._pods[index]
@@ -77,32 +80,46 @@ class DaemonPods:
     def _runs_on(
         self,
         index: int,
-        machine: ParsedInstanceType,
-        requirements: Requirements,
-        labels: Collection[str],
-    ) -> bool:
-        while True:
-            wanted = of_pod(self._pods[index], preferences=False)
-            if mismatch(requirements, wanted, labels) is None and are_compatible(
-                machine.requirements, wanted
-            ):
-                return True
-            relaxed = without_first_term(self._pods[index])
-            if relaxed is None:
-                return False
-            self._pods[index] = relaxed
+        machines: Iterable[ParsedInstanceType],
+        types_for: Callable[[Pod], Collection[ParsedInstanceType]],
+    ) -> Iterator[ParsedInstanceType]:
+        suit = types_for(self._pods[index])
+        for machine in machines:
+            while machine not in suit and (relaxed := without_first_term(self._pods[index])):
+                self._pods[index], suit = relaxed, types_for(relaxed)
+            if machine in suit:
+                yield machine
+
+    @cached_property
+    def _requests(self) -> list[tuple[Pod, Requirements, ResourceAmounts]]:
+        """Each pod with what it asks of a node, once `groups` has seen all NodePools."""
+        return [(pod, of_pod(pod, preferences=False), room.requests_of(pod)) for pod in self._pods]
 
     def overhead_on(self, node: StateNode) -> dict[str, int]:
         """Return the total requests of the DaemonSet pods that should run on the node."""
-        labels = of_labels(node.labels)
         return room.total(
             *(
-                room.requests_of(pod)
-                for pod in self._pods
+                needs
+                for pod, wanted, needs in self._requests
                 if not untolerated_taints(node.taints, pod.spec.tolerations)
-                and mismatch(labels, of_pod(pod, preferences=False)) is None
+                and is_met(node.requirements, wanted)
             )
         )
+
+
+def daemon_pods_of(snapshot: Snapshot) -> list[Pod]:
+    """Return one pod for each DaemonSet: its newest, or else one from its template."""
+    daemon_sets = snapshot.all(DaemonSet).values()
+    namespaces = {daemon_set.namespace for daemon_set in daemon_sets}
+    by_owner: dict[str, Pod] = {}
+    for pod in snapshot.all(Pod).values():
+        owner = pod.metadata.controller if pod.metadata.namespace in namespaces else None
+        if owner is not None and workload_kind(owner).one_per_node:
+            newest = by_owner.get(owner.uid)
+            if newest is None or _creation_time(pod) > _creation_time(newest):
+                by_owner[owner.uid] = pod
+    pods = (_pod_of(item, by_owner.get(item.metadata.uid)) for item in daemon_sets)
+    return [pod for pod in pods if not pod.spec.resource_claims]
 
 
 def _creation_time(pod: Pod) -> str:

@@ -6,7 +6,7 @@ pkg/controllers/provisioning/scheduling/nodeclaim.go filterInstanceTypesByRequir
 
 import math
 from collections.abc import Collection, Iterable, Mapping, Sequence, Set
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import Final, Self
 
 from kschedx.api import karpenter as api
@@ -14,7 +14,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import MEMORY
 from kschedx.api.record import Record
 from kschedx.autoscalers.karpenter import room
-from kschedx.autoscalers.karpenter.compatibility import are_compatible, mismatch
+from kschedx.autoscalers.karpenter.compatibility import are_compatible, is_met
 from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
 from kschedx.autoscalers.karpenter.refusals import NoInstanceType, PassedChecks
 from kschedx.autoscalers.karpenter.request import PodToProvision
@@ -41,6 +41,7 @@ from kschedx.ecosystem.karpenter import (
 
 UNPRICED: Final = math.inf
 _OF_OFFERINGS: Final = CORE | {RESERVATION}
+_MAX_CACHED_REQUIREMENTS: Final = 1024
 _ABSENT: Final = {label: KarpenterRequirement(label) for label in INSTANCE_TYPE_LABELS}
 """The requirement for each well-known label that an instance type does not have."""
 
@@ -62,7 +63,7 @@ class ParsedOffering(Record):
         return self.available and (not self.reservation or self.reserved > 0)
 
     def is_compatible(self, requirements: Requirements) -> bool:
-        return mismatch(requirements, self.requirements, _OF_OFFERINGS) is None
+        return is_met(requirements, self.requirements, _OF_OFFERINGS)
 
 
 class ParsedInstanceType(Record, eq=False):
@@ -79,6 +80,9 @@ class ParsedInstanceType(Record, eq=False):
     offerings: tuple[ParsedOffering, ...]
     volume_limits: Mapping[str, int]
     node_pools: tuple[str, ...]
+
+    def is_sold_to(self, node_pool: str) -> bool:
+        return not self.node_pools or node_pool in self.node_pools
 
     def price(self, requirements: Requirements) -> float:
         """Return the lowest price of this instance type under these label requirements.
@@ -234,12 +238,32 @@ class InstanceTypeFilter:
         for machine in machines:
             for offering in (offered for offered in machine.offerings if offered.available):
                 self._sold.setdefault(id(offering.requirements), (offering, set()))[1].add(machine)
-        self._cache: dict[
-            frozenset[KarpenterRequirement],
-            tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]],
-        ] = {}
+        self.with_reservations = [
+            machine for machine in machines if any(each.reservation for each in machine.offerings)
+        ]
+        self.sold_to = cache(self._sold_to)
+        self._meeting = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_meeting)
+        self._matching = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_matching)
 
-    def _compatible_types(
+    def _sold_to(self, node_pool: str) -> tuple[ParsedInstanceType, ...]:
+        """Return the instance types that are on offer to a NodePool, in the catalogue's order."""
+        return tuple(machine for machine in self._machines if machine.is_sold_to(node_pool))
+
+    def _find_meeting(self, requirement: KarpenterRequirement) -> frozenset[ParsedInstanceType]:
+        wanted = {requirement.key: requirement}
+        return frozenset(m for m in self._machines if are_compatible(m.requirements, wanted))
+
+    def _find_matching(
+        self, wanted: frozenset[KarpenterRequirement]
+    ) -> tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]]:
+        requirements = {requirement.key: requirement for requirement in wanted}
+        suit = frozenset(self._machines).intersection(*map(self._meeting, wanted))
+        sold = (
+            types for offering, types in self._sold.values() if offering.is_compatible(requirements)
+        )
+        return suit, frozenset().union(*sold)
+
+    def compatible_types(
         self, requirements: Requirements
     ) -> tuple[frozenset[ParsedInstanceType], frozenset[ParsedInstanceType]]:
         """Return two sets of instance types that match the requirements.
@@ -247,23 +271,8 @@ class InstanceTypeFilter:
         The types in the first set have matching labels. Those in the second have a matching
         offering.
         """
-        key = frozenset(
-            requirement for label, requirement in requirements.items() if label != HOSTNAME
-        )
-        cached = self._cache.get(key)
-        if cached is None:
-            suit = (
-                instance_type
-                for instance_type in self._machines
-                if are_compatible(instance_type.requirements, requirements)
-            )
-            sold = (
-                types
-                for offering, types in self._sold.values()
-                if offering.is_compatible(requirements)
-            )
-            cached = self._cache[key] = frozenset(suit), frozenset().union(*sold)
-        return cached
+        wanted = (item for label, item in requirements.items() if label != HOSTNAME)
+        return self._matching(frozenset(wanted))
 
     def choose(
         self,
@@ -285,22 +294,16 @@ class InstanceTypeFilter:
         """
         pod = load.request.pod if load.request is not None else None
         needs = room.total(load.taken, load.request.needs if load.request is not None else {})
-        tried: set[ParsedInstanceType] = set()
-        fit: set[ParsedInstanceType] = set()
         groups = [
             daemon for daemon in load.daemons if pod is None or not daemon.ports.conflict(pod)
         ]
-        for group in groups:
-            whole = room.total(needs, group.needs)
-            here = group.machines & machines
-            tried |= here
-            fit.update(item for item in here if room.fits(whole, item.allocatable))
-        suit, sold = self._compatible_types(requirements)
-        able = suit & sold & fit
+        suit, sold = self.compatible_types(requirements)
+        able = _large_enough(machines & suit & sold, groups, needs)
         choice = unmet_min_values(able, requirements)
         if able and (relax_min_values or not choice):
             return able, choice
-        tested = suit & tried, sold & tried, fit & sold
+        tried = machines & frozenset().union(*(group.machines for group in groups))
+        tested = suit & tried, sold & tried, _large_enough(machines & sold, groups, needs)
         return NoInstanceType(
             _tests(*tested),
             {label: item for label, item in requirements.items() if label != HOSTNAME},
@@ -308,6 +311,19 @@ class InstanceTypeFilter:
             tuple(group.pods for group in groups),
             () if relax_min_values else tuple(sorted(choice)),
         )
+
+
+def _large_enough(
+    machines: frozenset[ParsedInstanceType],
+    groups: Iterable[DaemonOverheadGroup],
+    needs: ResourceAmounts,
+) -> frozenset[ParsedInstanceType]:
+    """Return the instance types that have room for `needs` beside the DaemonSets of their group."""
+    found: list[ParsedInstanceType] = []
+    for group in groups:
+        whole = room.total(needs, group.needs)
+        found += (item for item in group.machines & machines if room.fits(whole, item.allocatable))
+    return frozenset(found)
 
 
 def _tests(

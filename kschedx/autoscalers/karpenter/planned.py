@@ -14,7 +14,7 @@ from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import Node, NodeSpec, NodeStatus
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import mismatch
 from kschedx.autoscalers.karpenter.machines import (
@@ -118,7 +118,7 @@ class Reservations:
         self._held[host] = reservations
 
 
-class Template(Record, eq=False):
+class Template(Record, dict=True, eq=False):
     """A NodePool prepared for provisioning: its requirements, instance types and DaemonSets."""
 
     node_pool: NodePool
@@ -134,6 +134,18 @@ class Template(Record, eq=False):
     def well_known(self) -> frozenset[str]:
         """The well-known labels, which pods may require even if the NodePool does not set them."""
         return well_known(self.node_pool.provider)
+
+    @cached_property
+    def _largest(self) -> ResourceAmounts:
+        return room.largest(machine.capacity for machine in self.machines)
+
+    def machines_within(self, limits: ResourceAmounts) -> frozenset[ParsedInstanceType]:
+        """Return the instance types whose capacity exceeds none of the limits."""
+        able = self.machines
+        for name, limit in limits.items():
+            if self._largest.get(name, 0) > limit:
+                able = frozenset([m for m in able if m.capacity.get(name, 0) <= limit])
+        return able
 
 
 def template_requirements(node_pool: NodePool) -> dict[str, KarpenterRequirement]:
@@ -242,7 +254,7 @@ class PlannedNode:
         if fit.requirements != self.requirements:
             self.rejected_keys.clear()
         self.requirements = fit.requirements
-        self._shared.topology.register(HOSTNAME, self.host)
+        self._shared.topology.register(HOSTNAME, (self.host,))
         self._shared.topology.record(request.pod, self._taints, fit.requirements)
         for group in self._daemons:
             group.ports.add(request.pod)

@@ -6,24 +6,24 @@ Differences: upstream may try planned nodes in another order if they have the sa
 This happens only with more than 12 planned nodes.
 """
 
+from __future__ import annotations
+
 from collections import deque
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import count
 from typing import Final
 
+from kschedx.api.caching import cached_for_last, cached_for_recent
 from kschedx.api.core import Namespace
 from kschedx.api.karpenter import NodeClaim, NodePool
-from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, field, replace
 from kschedx.autoscalers.karpenter import candidates, room
-from kschedx.autoscalers.karpenter.daemons import DaemonPods
-from kschedx.autoscalers.karpenter.existing import ExistingNode, StateNode, sort_nodes, state_nodes
+from kschedx.autoscalers.karpenter.daemons import daemon_pods_of
+from kschedx.autoscalers.karpenter.existing import ExistingNode, SharedByExisting, sort_nodes
 from kschedx.autoscalers.karpenter.machines import (
-    DaemonOverheadGroup,
     InstanceTypeFilter,
-    Load,
     ParsedInstanceType,
     sort_by_price,
     unmet_min_values,
@@ -34,7 +34,6 @@ from kschedx.autoscalers.karpenter.planned import (
     Reservations,
     SharedPassState,
     Template,
-    template_requirements,
 )
 from kschedx.autoscalers.karpenter.refusals import (
     DEVICE_CLAIMS,
@@ -47,17 +46,20 @@ from kschedx.autoscalers.karpenter.refusals import (
     NodePoolRefusals,
     NoInstanceType,
 )
-from kschedx.autoscalers.karpenter.request import PodToProvision, relax
+from kschedx.autoscalers.karpenter.request import PodToProvision, relax, without_topology
 from kschedx.autoscalers.karpenter.requirements import of_pod
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
-from kschedx.autoscalers.karpenter.topology import Domains, PodOnExistingNode, Topology
+from kschedx.autoscalers.karpenter.state import ClusterState, StateNode
+from kschedx.autoscalers.karpenter.templates import Templates
+from kschedx.autoscalers.karpenter.topology import Topology
 from kschedx.autoscalers.karpenter.volumes import claims_by_driver, topology_alternatives
 from kschedx.cluster.accounting import thousandths
-from kschedx.ecosystem.karpenter import INSTANCE_TYPE, NODE_POOL
+from kschedx.ecosystem.karpenter import HOSTNAME, NODE_POOL
 from kschedx.snapshot.snapshot import Snapshot
 
 MAX_INSTANCE_TYPES: Final = 600
 """The maximum number of instance types that Karpenter sends to the cloud provider for a node."""
+_MAX_CACHED_TEMPLATES: Final = 32
 
 
 class KarpenterSettings(Record):
@@ -91,6 +93,8 @@ class Plan(Record):
     """
     existing: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
     """The pending pods that fit on existing or starting nodes, by node name."""
+    starting: tuple[StateNode, ...] = ()
+    """The nodes and launched NodeClaims that are not initialized yet."""
     new: tuple[PlannedNode, ...] = ()
     refused: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
     templates: Mapping[str, Template] = field(default_factory=dict)
@@ -106,65 +110,125 @@ class Plan(Record):
         return self.refused[pod.key].by_pool if pod.key in self.refused else {}
 
 
-def plan(
-    snapshot: Snapshot,
-    machines: Sequence[ParsedInstanceType],
-    settings: KarpenterSettings = KarpenterSettings(),  # noqa: B008 - immutable
-    on_progress: Callable[[int, int], None] = lambda done, total: None,
-) -> Plan:
-    """Simulate one provisioning pass over all pending pods."""
-    nodes = state_nodes(snapshot)
-    rejected: dict[str, str] = {}
-    waiting: list[Pod] = []
-    passed_over: list[str] = []
-    for pod in snapshot.all(Pod).values():
-        if candidates.is_provisionable(pod):
-            why = candidates.rejection(pod, snapshot)
-            if why:
-                rejected[pod.key] = why
-            else:
-                waiting.append(pod)
-        elif not pod.spec.node_name and not pod.terminal:
-            passed_over.append(pod.key)
-    waiting += [
-        pod
-        for node in nodes
-        if node.is_being_deleted
-        for pod in node.pods
-        if candidates.is_reschedulable(pod, snapshot)
-    ]
-    pools = snapshot.all(NodePool).values()
-    skipped = {
-        pool.name: why
-        for pool in pools
-        if (why := candidates.skip_reason(pool))
-        and (waiting or why != candidates.NOT_READY)  # it asks only if there is a pod to place
+class Provisioner:
+    """Karpenter with its instance types. A pass reuses what earlier passes have left unchanged."""
+
+    def __init__(
+        self,
+        machines: Sequence[ParsedInstanceType],
+        settings: KarpenterSettings = KarpenterSettings(),  # noqa: B008 - immutable
+    ) -> None:
+        self.settings = settings
+        self._market = InstanceTypeFilter(machines)
+        self._nodes = ClusterState().nodes
+        self._empty_nodes = ClusterState().nodes
+        self._without_pods = cached_for_last(self._make_input_without_pods)
+        self._templates = cached_for_recent(self._make_templates, _MAX_CACHED_TEMPLATES)
+
+    def _make_templates(self, inputs: tuple[list[NodePool], list[Pod]]) -> Templates:
+        relax_min_values = not self.settings.strict_min_values
+        return Templates(self._market, *inputs, relax_min_values=relax_min_values)
+
+    def plan(
+        self,
+        snapshot: Snapshot,
+        on_progress: Callable[[int, int], None] = lambda done, total: None,
+    ) -> Plan:
+        """Simulate one provisioning pass over all pending pods."""
+        nodes = self._nodes(snapshot, snapshot.all(Pod).values())
+        rejected: dict[str, str] = {}
+        waiting: list[Pod] = []
+        passed_over: list[str] = []
+        for pod in [pod for pod in snapshot.all(Pod).values() if not pod.spec.node_name]:
+            if candidates.is_provisionable(pod):
+                why = candidates.rejection(pod, snapshot)
+                if why:
+                    rejected[pod.key] = why
+                else:
+                    waiting.append(pod)
+            elif not pod.terminal:
+                passed_over.append(pod.key)
+        waiting += [
+            pod
+            for node in nodes
+            if node.is_being_deleted
+            for pod in node.pods
+            if candidates.is_reschedulable(pod, snapshot)
+        ]
+        pools = snapshot.all(NodePool).values()
+        skipped = {
+            pool.name: why
+            for pool in pools
+            if (why := candidates.skip_reason(pool))
+            and (waiting or why != candidates.NOT_READY)  # it asks only if there is a pod to place
+        }
+        node_pools = candidates.sort_node_pools(pool for pool in pools if pool.name not in skipped)
+        claims = snapshot.all(NodeClaim).values()
+        unplanned = Plan(
+            tuple(pool.name for pool in node_pools),
+            skipped,
+            rejected,
+            tuple(sorted(passed_over)),
+            waits_for_launch=any(not claim.status.provider_id for claim in claims),
+        )
+        if not node_pools or not waiting:
+            refused = {pod.key: NodePoolRefusals(overall=NO_NODE_POOLS) for pod in waiting}
+            return replace(unplanned, refused=refused)
+        templates = self._templates((node_pools, daemon_pods_of(snapshot)))
+        start = _PassInput(snapshot, nodes, templates, waiting, _limits_left(node_pools, nodes))
+        run = _Pass(start, self._market, self.settings)
+        refused = run.solve(waiting, on_progress)
+        return replace(
+            unplanned,
+            node_pools=tuple(template.name for template in templates.usable),
+            skipped=skipped | templates.skipped,
+            too_few_values=templates.too_few_values,
+            existing={node.name: tuple(node.pods) for node in run.existing if node.pods},
+            starting=tuple(node for node in nodes if not node.initialized),
+            new=tuple(run.planned),
+            refused=refused,
+            templates={template.name: template for template in templates.usable},
+        )
+
+    def may_add_for(self, pod: Pod, snapshot: Snapshot) -> bool:
+        """Return whether the pod could get a node that is new or still starting.
+
+        It is tried alone, without DaemonSets and without its rules about other pods. These can only
+        stand in its way, so False holds wherever the cluster's pods are.
+        """
+        if candidates.rejection(pod, snapshot):
+            return False
+        alone = without_topology(pod)
+        start = replace(self._without_pods(snapshot), waiting=[alone])
+        request = request_of(alone, snapshot, self.settings)
+        refusal = _Pass(start, self._market, self.settings).try_pod(request)
+        return refusal is None or _is_deferred(refusal)
+
+    def _make_input_without_pods(self, snapshot: Snapshot) -> _PassInput:
+        pools = snapshot.all(NodePool).values()
+        node_pools = candidates.sort_node_pools(p for p in pools if not candidates.skip_reason(p))
+        nodes = self._empty_nodes(snapshot, ())
+        starting = [node for node in nodes if not node.initialized]
+        templates = self._templates((node_pools, []))
+        return _PassInput(snapshot, starting, templates, (), _limits_left(node_pools, nodes))
+
+
+def _limits_left(
+    node_pools: Iterable[NodePool], nodes: Iterable[StateNode]
+) -> dict[str, ResourceAmounts]:
+    """Return what the limits of each NodePool allow beside its nodes."""
+    left: dict[str, ResourceAmounts] = {
+        pool.name: thousandths(pool.spec.limits) for pool in node_pools
     }
-    node_pools = candidates.sort_node_pools(pool for pool in pools if pool.name not in skipped)
-    claims = snapshot.all(NodeClaim).values()
-    unplanned = Plan(
-        tuple(pool.name for pool in node_pools),
-        skipped,
-        rejected,
-        tuple(sorted(passed_over)),
-        waits_for_launch=any(not claim.status.provider_id for claim in claims),
-    )
-    if not node_pools or not waiting:
-        refused = {pod.key: NodePoolRefusals(overall=NO_NODE_POOLS) for pod in waiting}
-        return replace(unplanned, refused=refused)
-    start = _PassInput(snapshot, nodes, node_pools, waiting)
-    run = _Pass(start, machines, settings)
-    refused = run.solve(waiting, on_progress)
-    return replace(
-        unplanned,
-        node_pools=tuple(template.name for template in run.templates),
-        skipped=skipped | run.skipped,
-        too_few_values=run.too_few_values,
-        existing={node.name: tuple(node.pods) for node in run.existing if node.pods},
-        new=tuple(run.planned),
-        refused=refused,
-        templates={template.name: template for template in run.templates},
-    )
+    for node in nodes:
+        name = node.labels.get(NODE_POOL, "")
+        if left.get(name) and not node.is_being_deleted:
+            left[name] = room.subtract(left[name], node.capacity)
+    return left
+
+
+def _is_deferred(reason: NodePoolRefusals) -> bool:
+    return any(isinstance(refusal, Deferred) for refusal in reason.by_pool.values())
 
 
 class _PassInput(Record):
@@ -172,117 +236,44 @@ class _PassInput(Record):
 
     snapshot: Snapshot
     nodes: Sequence[StateNode]
-    node_pools: Sequence[NodePool]
+    templates: Templates
     waiting: Sequence[Pod]
+    limits: Mapping[str, ResourceAmounts]
 
 
 class _Pass:
     """The mutable state of one provisioning pass."""
 
     def __init__(
-        self, start: _PassInput, machines: Sequence[ParsedInstanceType], settings: KarpenterSettings
+        self, start: _PassInput, market: InstanceTypeFilter, settings: KarpenterSettings
     ) -> None:
-        snapshot, node_pools = start.snapshot, start.node_pools
-        self.skipped: dict[str, str] = {}
-        self.too_few_values: dict[str, Sequence[str]] = {}
+        snapshot, templates = start.snapshot, start.templates
         self.planned: list[PlannedNode] = []
         self._snapshot = snapshot
         self._settings = settings
-        self._tolerate_preferences = any(
-            taint.effect == PREFER_NO_SCHEDULE
-            for pool in node_pools
-            for taint in pool.spec.template.spec.taints
+        self._templates = templates
+        self._limits = dict(start.limits)
+        self._topology = Topology(
+            templates.domains,
+            start.nodes,
+            start.waiting,
+            snapshot.all(Namespace),
+            preferences=settings.respect_preferences,
         )
-        sold = {
-            pool.name: tuple(m for m in machines if pool.name in (m.node_pools or (pool.name,)))
-            for pool in node_pools
-        }
+        reservations = Reservations(templates.with_reservations)
+        self._shared = SharedPassState(self._topology, reservations, market)
         staying = [node for node in start.nodes if not node.is_being_deleted]
-        self._topology = self._make_topology(start, sold, staying)
-        self._shared = SharedPassState(
-            self._topology,
-            Reservations(m for types in sold.values() for m in types),
-            InstanceTypeFilter(machines),
+        self._topology.register(HOSTNAME, [node.host for node in staying])
+        shared = SharedByExisting(
+            snapshot, market, templates.daemon_pods, self._topology, start.limits.keys()
         )
-        self._daemon_pods = DaemonPods(snapshot)
-        self.templates = [
-            template
-            for pool in node_pools
-            if (template := self._make_template(pool, sold[pool.name])) is not None
-        ]
-        self._limits: dict[str, ResourceAmounts] = {
-            pool.name: thousandths(pool.spec.limits) for pool in node_pools
-        }
-        by_name = {(pool, m.name): m for pool, types in sold.items() for m in types}
-        self.existing = sort_nodes(
-            ExistingNode(
-                node,
-                by_name.get((node.labels.get(NODE_POOL, ""), node.labels.get(INSTANCE_TYPE, ""))),
-                self._daemon_pods.overhead_on(node),
-                self._topology,
-                snapshot,
-            )
-            for node in staying
-        )
-        for existing in staying:
-            name = existing.labels.get(NODE_POOL, "")
-            if name in self._limits:
-                self._limits[name] = room.subtract(self._limits[name], existing.capacity)
+        self.existing = sort_nodes(ExistingNode(node, shared) for node in staying)
         self._hosts = count(1)
         self._refusal_cache: dict[tuple[str, str, int], NodePoolRefusal] = {}
         """A cache of the reasons why a NodePool rejected a pod.
 
         The key is (the pod's `equivalence_key`, NodePool name, number of allowed instance types).
         """
-
-    def _make_topology(
-        self,
-        start: _PassInput,
-        sold: Mapping[str, Sequence[ParsedInstanceType]],
-        staying: Sequence[StateNode],
-    ) -> Topology:
-        moving = {pod.key for pod in start.waiting}
-        placed = [
-            PodOnExistingNode(pod, node.node.name, node.node.labels, node.node.spec.taints)
-            for node in start.nodes
-            if node.node is not None
-            for pod in node.pods
-            if pod.key not in moving
-        ]
-        topology = Topology(
-            Domains(start.node_pools, sold),
-            placed,
-            [(node.labels, node.node.spec.taints) for node in staying if node.node is not None],
-            {
-                namespace.name: namespace.metadata.labels
-                for namespace in self._snapshot.all(Namespace).values()
-            },
-            preferences=self._settings.respect_preferences,
-        )
-        for pod in start.waiting:
-            topology.update(pod)
-        return topology
-
-    def _make_template(
-        self, node_pool: NodePool, machines: Sequence[ParsedInstanceType]
-    ) -> Template | None:
-        if not machines:
-            self.skipped[node_pool.name] = candidates.NO_INSTANCE_TYPES
-            return None
-        requirements = template_requirements(node_pool)
-        everything = Load((DaemonOverheadGroup.of(machines),), {})
-        relax_min_values = not self._settings.strict_min_values
-        able = self._shared.market.choose(
-            frozenset(machines), requirements, everything, relax_min_values=relax_min_values
-        )
-        if isinstance(able, NodePoolRefusal):
-            self.skipped[node_pool.name] = candidates.ALL_TYPES_FILTERED_OUT
-            if able.too_few_values:
-                self.too_few_values[node_pool.name] = able.too_few_values
-            return None
-        in_order = tuple(instance_type for instance_type in machines if instance_type in able[0])
-        daemons = self._daemon_pods.groups(node_pool, requirements, in_order)
-        return Template(node_pool, requirements, able[0], daemons)
 
     def solve(
         self, waiting: Sequence[Pod], on_progress: Callable[[int, int], None]
@@ -299,7 +290,7 @@ class _Pass:
         while queue and length_when_pushed.get(queue[0].pod.key) != len(queue):
             request = queue.popleft()
             on_progress(len(waiting) - len(queue), len(waiting))
-            reason = self._try(request)
+            reason = self.try_pod(request)
             if reason is None:
                 refused.pop(request.pod.key, None)
                 continue
@@ -310,18 +301,16 @@ class _Pass:
         self._finish(refused)
         return refused
 
-    def _try(self, request: PodToProvision) -> NodePoolRefusals | None:
+    def try_pod(self, request: PodToProvision) -> NodePoolRefusals | None:
         """Place the pod on a node, dropping its preferences one by one until it fits.
 
         If it never fits, return the reason why the last try failed.
         """
         while True:
             reason = self._place(request)
-            if reason is None or reason.overall is DEVICE_CLAIMS:
+            if reason is None or reason.overall is DEVICE_CLAIMS or _is_deferred(reason):
                 return reason
-            if any(isinstance(refusal, Deferred) for refusal in reason.by_pool.values()):
-                return reason
-            relaxed = relax(request.pod, tolerate_preferences=self._tolerate_preferences)
+            relaxed = relax(request.pod, tolerate_preferences=self._templates.tolerate_preferences)
             if relaxed is None:
                 return reason
             self._topology.update(relaxed)
@@ -349,13 +338,13 @@ class _Pass:
                 return None
             if not isinstance(fit, Deferred):
                 node.rejected_keys.add(request.equivalence_key)
-        if not self.templates:
+        if not self._templates.usable:
             return NodePoolRefusals(overall=NO_INSTANCE_TYPES)
         return self._make_node(request, cacheable=cacheable)
 
     def _make_node(self, request: PodToProvision, *, cacheable: bool) -> NodePoolRefusals | None:
         reasons: dict[str, NodePoolRefusal] = {}
-        for template in self.templates:
+        for template in self._templates.usable:
             machines = self._within_limits(template)
             if isinstance(machines, NodePoolRefusal):
                 reasons[template.name] = machines
@@ -399,14 +388,7 @@ class _Pass:
         left = self._limits[template.name]
         if left.get(room.NODES, 1) == 0:
             return LimitReached(template.name, left, nodes=True)
-        if not left:
-            return template.machines
-        able = frozenset(
-            instance_type
-            for instance_type in template.machines
-            if all(instance_type.capacity.get(name, 0) <= value for name, value in left.items())
-        )
-        return able or LimitReached(template.name, left)
+        return template.machines_within(left) or LimitReached(template.name, left)
 
     def _finish(self, refused: dict[str, NodePoolRefusals]) -> None:
         """Finalize the planned nodes, and keep only the cheapest instance types for each.

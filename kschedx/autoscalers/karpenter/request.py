@@ -80,6 +80,12 @@ def relax(pod: Pod, *, tolerate_preferences: bool) -> Pod | None:
     return None
 
 
+def without_topology(pod: Pod) -> Pod:
+    """Return the pod without its topology spread, pod affinity and pod anti-affinity."""
+    affinity = Affinity(node_affinity=pod.spec.node_affinity)
+    return pod.with_spec(affinity=affinity, topology_spread_constraints=())
+
+
 def without_first_term(pod: Pod) -> Pod | None:
     """Return the pod without the first term of its required node affinity.
 

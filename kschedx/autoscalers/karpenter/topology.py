@@ -16,13 +16,14 @@ from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, S
 from dataclasses import dataclass, field
 from typing import Final
 
+from kschedx.api.core import Namespace
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod, PodAffinityTerm, Toleration, TopologySpreadConstraint
 from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, IN, NOTHING, Selector, SelectorError, parse
-from kschedx.autoscalers.karpenter.compatibility import mismatch
+from kschedx.autoscalers.karpenter.compatibility import is_met
 from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.autoscalers.karpenter.refusals import NoDomain
 from kschedx.autoscalers.karpenter.requirements import (
@@ -34,6 +35,7 @@ from kschedx.autoscalers.karpenter.requirements import (
     of_labels,
     of_selector,
 )
+from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.cluster.placement import tolerated
 from kschedx.ecosystem.karpenter import HOSTNAME
 
@@ -53,15 +55,6 @@ def untolerated_taints(
     return tuple(taint for taint in taints if not tolerated(taint, tolerations, comparing=True))
 
 
-class PodOnExistingNode(Record):
-    """A pod on an existing node, with that node's name, labels and taints."""
-
-    pod: Pod
-    node: str
-    labels: Mapping[str, str]
-    taints: tuple[Taint, ...]
-
-
 class TopologyNodeFilter(Record):
     """Decides which nodes count for a topology spread constraint."""
 
@@ -76,7 +69,7 @@ class TopologyNodeFilter(Record):
         return (
             self.affinity == IGNORE
             or not self.terms
-            or any(mismatch(requirements, t) is None for t in self.terms)
+            or any(is_met(requirements, t) for t in self.terms)
         )
 
     def identity(self) -> Hashable:
@@ -258,21 +251,22 @@ class Topology:
     def __init__(
         self,
         domains: Domains,
-        placed: Collection[PodOnExistingNode],
-        nodes: Collection[tuple[Mapping[str, str], tuple[Taint, ...]]],
-        namespaces: Mapping[str, Mapping[str, str]],
+        nodes: Iterable[StateNode],
+        waiting: Collection[Pod],
+        namespaces: Mapping[str, Namespace],
         *,
         preferences: bool,
     ) -> None:
         """Index the existing pods and nodes for topology spread and pod affinity rules.
 
-        `placed` are the pods that stay on their nodes. `nodes` has each node's labels and taints,
-        and `namespaces` has each namespace's labels. `domains` are the places, such as zones, where
-        new nodes can be created. `preferences` says whether preferred rules count too.
+        `waiting` are the pods to place, which may still be on one of the `nodes`. `domains` are the
+        places, such as zones, where new nodes can be created. `preferences` says whether preferred
+        rules count too.
         """
         self._domains = domains
-        self._placed = placed
-        self._nodes = nodes
+        self._nodes = [(state, state.node) for state in nodes if state.node is not None]
+        self._moving = {pod.key for pod in waiting}
+        self._waiting_in = {pod.namespace for pod in waiting}
         self._namespaces = namespaces
         self._preferences = preferences
         self._rules: dict[Hashable, TopologyGroup] = {}
@@ -281,8 +275,12 @@ class Topology:
 
         If a new pod matches the rule of pod A, it must not be placed in A's topology domain.
         """
-        for located in placed:
-            self._add_inverse_anti_affinity(located.pod, located.labels)
+        for state, node in self._nodes:
+            for pod in state.pods_with_affinity:
+                if pod.key not in self._moving:
+                    self._add_inverse_anti_affinity(pod, node.labels)
+        for pod in waiting:
+            self.update(pod)
 
     def update(self, pod: Pod) -> None:
         """Register the pod's current topology rules, replacing those that it had before."""
@@ -338,11 +336,11 @@ class Topology:
             if pod.key in rule.owners:
                 rule.record(requirements.get(rule.label, anything(rule.label)).values)
 
-    def register(self, label: str, domain: str) -> None:
-        """Add a topology domain, such as a hostname, to all rules whose topology key is `label`."""
+    def register(self, label: str, domains: Collection[str]) -> None:
+        """Add topology domains, such as hostnames, to all rules whose topology key is `label`."""
         for rules in (self._rules, self._inverse_anti_affinities):
             for rule in rules.values():
-                if rule.label == label:
+                for domain in domains if rule.label == label else ():
                     rule.register(domain)
 
     def _rules_for(
@@ -405,7 +403,11 @@ class Topology:
         if term.namespace_selector is None:
             return frozenset(term.namespaces or (pod.namespace,))
         selector = parse(term.namespace_selector)
-        selected = (name for name, labels in self._namespaces.items() if selector.matches(labels))
+        selected = (
+            name
+            for name, item in self._namespaces.items()
+            if selector.matches(item.metadata.labels)
+        )
         return frozenset((*term.namespaces, *selected))
 
     def _add_inverse_anti_affinity(self, pod: Pod, domains: Mapping[str, str]) -> None:
@@ -413,6 +415,8 @@ class Topology:
         if affinity is None or affinity.pod_anti_affinity is None:
             return
         for term in affinity.pod_anti_affinity.required:
+            if self._waiting_in.isdisjoint(self._namespaces_of(pod, term)):
+                continue  # it keeps no waiting pod away
             rule = self._affinity(pod, ANTI_AFFINITY, term)
             rule = self._inverse_anti_affinities.setdefault(rule.identity(), rule)
             if rule.label in domains:
@@ -424,23 +428,26 @@ class Topology:
 
         The rule learns the topology domains of all nodes, and how many matching pods run in each.
         """
-        for labels, taints in self._nodes:
-            if rule.label in labels and rule.filter.counts(taints, of_labels(labels)):
-                rule.register(labels[rule.label])
-        selector = EVERYTHING if rule.raw_selector is None else rule.selector
-        for located in self._placed:
-            pod = located.pod
-            if (
-                pod.terminating
-                or pod.namespace not in rule.namespaces
-                or not selector.matches(pod.labels)
-            ):
+        for state, node in self._nodes:
+            domain = node.labels.get(rule.label)
+            if domain is None or domain in rule.counts or state.is_being_deleted:
                 continue
-            domain = located.labels.get(rule.label)
-            if domain is None and rule.label == HOSTNAME:
-                domain = located.node
-            if domain is not None and rule.filter.counts(located.taints, of_labels(located.labels)):
-                rule.record((domain,))
+            if rule.filter.counts(node.spec.taints, state.node_requirements):
+                rule.register(domain)
+        selector = EVERYTHING if rule.raw_selector is None else rule.selector
+        for state, node in self._nodes:
+            pods = [
+                pod
+                for namespace in rule.namespaces
+                for pod in state.pods_by_namespace.get(namespace, ())
+                if selector.matches(pod.labels)
+                if not pod.terminating and pod.key not in self._moving
+            ]
+            if not pods or not rule.filter.counts(node.spec.taints, state.node_requirements):
+                continue
+            domain = node.labels.get(rule.label, node.name if rule.label == HOSTNAME else None)
+            if domain is not None:
+                rule.record([domain] * len(pods))
 
 
 class Domains:

@@ -1,0 +1,220 @@
+"""Karpenter's view of nodes that exist or are starting.
+
+Upstream: sigs.k8s.io/karpenter pkg/controllers/state/{cluster,statenode}.go (v1.15.0).
+"""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Final
+
+from kschedx.api.karpenter import NodeClaim
+from kschedx.api.meta import StringMap
+from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint
+from kschedx.api.pod import Pod
+from kschedx.api.record import cached_property
+from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.requirements import (
+    Requirements,
+    exactly,
+    intersect_requirements,
+    of_labels,
+)
+from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.cluster.accounting import thousandths
+from kschedx.ecosystem.karpenter import HOSTNAME, INITIALIZED, INSTANCE_TYPE, NODE_POOL, REGISTERED
+from kschedx.snapshot.snapshot import Snapshot
+
+_EPHEMERAL_TAINTS: Final = frozenset(
+    {
+        ("node.kubernetes.io/not-ready", NO_SCHEDULE),
+        ("node.kubernetes.io/not-ready", NO_EXECUTE),
+        ("node.kubernetes.io/unreachable", NO_SCHEDULE),
+        ("node.cloudprovider.kubernetes.io/uninitialized", NO_SCHEDULE),
+        ("karpenter.sh/unregistered", NO_EXECUTE),
+    }
+)
+"""The (key, effect) of the taints that are removed automatically while a node starts."""
+_READINESS: Final = "readiness.k8s.io/"
+_TERMINATING: Final = "InstanceTerminating"
+
+
+class StateNode:
+    """A node, its NodeClaim, or both, as Karpenter tracks them. It is immutable.
+
+    Upstream: StateNode.
+    """
+
+    def __init__(self, node: Node | None, claim: NodeClaim | None, pods: Sequence[Pod]) -> None:
+        self.node = node
+        self.claim = claim
+        self.pods = pods
+        """The pods on the node that have not reached a terminal phase."""
+
+    @cached_property
+    def registered(self) -> bool:
+        """Whether the node has registered with the cluster; always true without a NodeClaim."""
+        return self.claim is None or self._has(REGISTERED)
+
+    @cached_property
+    def initialized(self) -> bool:
+        """Whether the node is Ready and free of startup taints; always true without a NodeClaim."""
+        return self.claim is None or self._has(INITIALIZED)
+
+    def _has(self, label: str) -> bool:
+        return self.node is not None and self.node.labels.get(label) == "true"
+
+    @cached_property
+    def _label_source(self) -> Node | NodeClaim:
+        """The object from which the node's name and labels are read.
+
+        This is the NodeClaim until the node has registered, and the Node after that.
+        """
+        if self.node is not None and self.registered:
+            return self.node
+        assert self.claim is not None
+        return self.claim
+
+    @cached_property
+    def name(self) -> str:
+        return self._label_source.name
+
+    @cached_property
+    def labels(self) -> StringMap:
+        return self._label_source.metadata.labels
+
+    @cached_property
+    def host(self) -> str:
+        return self.labels.get(HOSTNAME) or self.name
+
+    @cached_property
+    def requirements(self) -> Requirements:
+        """The node's labels as requirements."""
+        return of_labels(self.labels)
+
+    @cached_property
+    def node_requirements(self) -> Requirements:
+        """The labels of its Node as requirements, also before that has registered."""
+        assert self.node is not None
+        return self.requirements if self.registered else of_labels(self.node.labels)
+
+    @cached_property
+    def requirements_with_host(self) -> Requirements:
+        return intersect_requirements(self.requirements, (exactly(HOSTNAME, self.host),))
+
+    @cached_property
+    def is_being_deleted(self) -> bool:
+        """Whether the node is being deleted, so that its pods need to be rescheduled."""
+        if self.claim is None:
+            return self.node is not None and self.node.metadata.deletion_timestamp is not None
+        return self.claim.metadata.deletion_timestamp is not None or any(
+            condition.type == _TERMINATING and condition.status == "True"
+            for condition in self.claim.status.conditions
+        )
+
+    @cached_property
+    def taints(self) -> tuple[Taint, ...]:
+        """The node's taints, without the temporary ones if the node is still starting."""
+        if self.claim is None:
+            return self.node.spec.taints if self.node is not None else ()
+        if self.node is None or not self.registered:
+            taints = self.claim.spec.taints
+        else:
+            taints = self.node.spec.taints
+        if self.initialized:
+            return taints
+        declared = {(taint.key, taint.effect) for taint in self.claim.spec.startup_taints}
+        return tuple(
+            taint
+            for taint in taints
+            if (taint.key, taint.effect) not in _EPHEMERAL_TAINTS | declared
+            and not taint.key.startswith(_READINESS)
+        )
+
+    @cached_property
+    def capacity(self) -> dict[str, int]:
+        """The node's capacity, plus a pseudo-resource `nodes` with an amount of one node.
+
+        NodePool limits use that resource to count nodes.
+        """
+        return {**self._amounts("capacity"), room.NODES: 1000}
+
+    @cached_property
+    def allocatable(self) -> dict[str, int]:
+        return self._amounts("allocatable")
+
+    def _amounts(self, which: str) -> dict[str, int]:
+        """Return the node's "capacity" or "allocatable" resources, in thousandths.
+
+        Until the node is initialized, missing or zero values are taken from its NodeClaim.
+        """
+        amounts = thousandths(getattr(self.node.status, which)) if self.node is not None else {}
+        if not self.initialized and self.claim is not None:
+            for name, value in thousandths(getattr(self.claim.status, which)).items():
+                amounts[name] = amounts.get(name) or value
+        return amounts
+
+    @cached_property
+    def free(self) -> ResourceAmounts:
+        """The resources that no pod on the node requests."""
+        return room.subtract(self.allocatable, room.total(*map(room.requests_of, self.pods)))
+
+    @cached_property
+    def taken_by_daemons(self) -> ResourceAmounts:
+        return room.total(*(room.requests_of(pod) for pod in self.pods if _of_daemon_set(pod)))
+
+    @cached_property
+    def pods_by_namespace(self) -> Mapping[str, Sequence[Pod]]:
+        found: dict[str, list[Pod]] = {}
+        for pod in self.pods:
+            found.setdefault(pod.namespace, []).append(pod)
+        return found
+
+    @cached_property
+    def pods_with_affinity(self) -> Sequence[Pod]:
+        return [pod for pod in self.pods if pod.spec.affinity is not None]
+
+
+def _of_daemon_set(pod: Pod) -> bool:
+    return any(
+        owner.kind == "DaemonSet" and owner.api_version == "apps/v1"
+        for owner in pod.metadata.owner_references
+    )
+
+
+class ClusterState:
+    """The nodes of one snapshot after another. A node that has not changed keeps its StateNode."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, StateNode] = {}
+
+    def nodes(self, snapshot: Snapshot, all_pods: Iterable[Pod]) -> list[StateNode]:
+        """Return all nodes and launched NodeClaims with their pods, as Karpenter tracks them."""
+        by_node: dict[str, list[Pod]] = defaultdict(list)
+        for pod in all_pods:
+            if not pod.terminal:
+                by_node[pod.spec.node_name].append(pod)
+        before, self._known = self._known, {}
+        for key, (node, claim) in _machines(snapshot).items():
+            pods = by_node[node.metadata.name] if node is not None else []
+            old = before.get(key)
+            if old is None or old.node is not node or old.claim is not claim or old.pods != pods:
+                old = StateNode(node, claim, pods)
+            self._known[key] = old
+        return list(self._known.values())
+
+
+def _machines(snapshot: Snapshot) -> dict[str, tuple[Node | None, NodeClaim | None]]:
+    """Return the Node and the NodeClaim of each machine, by provider ID."""
+    found: dict[str, tuple[Node | None, NodeClaim | None]] = {
+        claim.status.provider_id: (None, claim)
+        for claim in snapshot.all(NodeClaim).values()
+        if claim.status.provider_id
+    }
+    for node in snapshot.all(Node).values():
+        labels = node.metadata.labels
+        starting = not labels.get(INSTANCE_TYPE) and not labels.get(INITIALIZED)
+        if labels.get(NODE_POOL) and (not node.spec.provider_id or starting):
+            continue
+        key = node.spec.provider_id or node.name
+        found[key] = node, found[key][1] if key in found else None
+    return found
