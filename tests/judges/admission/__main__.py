@@ -1,10 +1,12 @@
 """Pods that a real control plane mutates, compared with those that kschedx simulates.
 
-    python -m tests.judges.admission record BINARIES pods COUNT SEED RECORDS.jsonl.gz
+    python -m tests.judges.admission record BINARIES pods|outcomes COUNT SEED RECORDS.jsonl.gz
     python -m tests.judges.admission judge RECORDS.jsonl.gz...
 
 BINARIES: a folder with etcd, kube-apiserver, kube-scheduler and kube-controller-manager, of
-Kubernetes 1.34 or later. `judge` needs no cluster. Its exit code is 1 if a pod is different.
+Kubernetes 1.34 or later. For `outcomes`, which are rollouts, drains and Helm upgrades, it also has
+kubectl, and Helm 4 must be on PATH. `judge` needs neither. Its exit code is 1 if a pod is
+different, or if there is a false pass or a false error.
 """
 
 import sys
@@ -12,12 +14,13 @@ import tempfile
 from collections import Counter
 from pathlib import Path
 
-from tests.judges.admission import compare_pods
+from tests.judges.admission import compare_outcomes, compare_pods
+from tests.judges.admission.record_outcomes import record_outcomes
 from tests.judges.admission.record_pods import record_pods
 from tests.judges.helm.record import read
 from tests.judges.live.control_plane import Raw
 
-RECORDERS = {"pods": record_pods}
+RECORDERS = {"pods": record_pods, "outcomes": record_outcomes}
 
 
 def judge_pod(record: Raw, folder: Path) -> list[str]:
@@ -35,13 +38,23 @@ def judge_pod(record: Raw, folder: Path) -> list[str]:
     return said
 
 
+def judge_outcome(record: Raw, folder: Path) -> list[str]:
+    said = compare_outcomes.verdicts(record, folder)
+    if set(said.values()) != {"right"}:
+        about = [record[key] for key in ("action", "kind", "change", "obstacle", "outcome")]
+        sys.stderr.write(f"{record['seed']} {about}: {said}\n")
+    why = "anyway" if record["outcome"] == record["withoutMutators"] else "because of the mutation"
+    real = f"really: {record['action']} {record['outcome']} {why}"
+    return [real, *(f"outcomes, {how}: {verdict}" for how, verdict in said.items())]
+
+
 def judge(*files: str) -> int:
     counts: Counter[str] = Counter()
     with tempfile.TemporaryDirectory() as folder:
         for each in (each for file in files for each in read(Path(file))):
-            counts.update(judge_pod(each, Path(folder)))
+            counts.update((judge_pod if "pod" in each else judge_outcome)(each, Path(folder)))
     sys.stdout.writelines(f"{n:4} {what}\n" for what, n in sorted(counts.items()))
-    return any(compare_pods.DIFFERENT in what for what in counts)
+    return any(compare_pods.DIFFERENT in what or "false" in what for what in counts)
 
 
 def main(command: str = "", *arguments: str) -> int | str | None:

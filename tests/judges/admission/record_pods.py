@@ -23,7 +23,6 @@ from tests.judges.helm.release import is_complete, is_observed
 from tests.judges.helm.troubles import now
 from tests.judges.live.control_plane import Raw
 
-AT_ONCE = 12
 CHANGES = ("none", "restart", "image", "requests", "container", "selector", *["new workload"] * 2)
 HISTORIES = (*["always"] * 11, *["arrived"] * 4, "retuned")
 """Since when the mutators act. After a change to them, one pod is replaced, and so shows it."""
@@ -62,6 +61,8 @@ def _await_pods(tenant: Tenant, item: Raw) -> list[Raw]:
 
     def at_rest() -> list[Raw]:
         current, pods = stored(tenant, item), pods_of(tenant, item)
+        if any("deletionTimestamp" in pod["metadata"] for pod in pods):
+            return []
         running = [pod for pod in pods if pod["status"]["phase"] == "Running"]
         if item["kind"] == "Job":
             is_done = len(running) == item["spec"]["parallelism"]
@@ -156,7 +157,7 @@ def play(tenant: Tenant, seed: str) -> Raw:
     if r.random() < 0.35:
         items.append(draw_workload(r, r.choice(kinds), "other", r.choice(switches)))
     record = _build(r, tenant, injector, items)
-    record |= {"seed": seed, "change": change, "switchedOn": is_on, "version": tenant.version()}
+    record |= {"change": change, "switchedOn": is_on, "version": tenant.version()}
     record |= {"dump": tenant.dump(), "time": now(), "before": items[0]}
     if change == "new workload":
         item = draw_workload(r, r.choice(kinds), "worker", switches[0])
@@ -172,7 +173,7 @@ def play(tenant: Tenant, seed: str) -> Raw:
     return {**record, "item": {**item, "metadata": metadata}, "pod": pod}
 
 
-def record_pods(binaries: Path, count: int, seed: str, file: Path) -> None:
+def record_pods(binaries: Path, count: int, seed: str, file: Path) -> int:
     with running_platform(binaries) as platform, Tenant(platform, "nodes") as shared:
         for pool, number in itertools.product(("general", "batch"), (1, 2)):
             shared.add_node(f"{pool}-{number}", {POOL: pool, TIER: "secure", DISK: "ssd"})
@@ -182,4 +183,4 @@ def record_pods(binaries: Path, count: int, seed: str, file: Path) -> None:
                 tenant.nodes_of = shared.name
                 return play(tenant, f"{seed}-{number}")
 
-        write_records(file, count, AT_ONCE, play_one)
+        return write_records(file, seed, count, play_one)

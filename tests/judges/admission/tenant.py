@@ -5,22 +5,24 @@ import gzip
 import json
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Callable, Iterator
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
+from traceback import format_exception
 from typing import Any, NamedTuple
 
 from tests.judges.admission.mutations import INTERFACE, Edit, Injector
 from tests.judges.admission.mutators import PROBE, SERVER_OPTIONS, Webhook, policy_objects
 from tests.judges.helm import release
 from tests.judges.helm.record import read
+from tests.judges.helm.troubles import now
 from tests.judges.live.control_plane import MERGE, Api, ControlPlane, Raw
 from tests.judges.live.machines import Machines
 from tests.judges.live.rollout_objects import HOST
 
-LOOK_SECONDS = 0.5
+AT_ONCE = 12
+LOOK_SECONDS = 0.7
 MAX_WAIT_SECONDS = 240
 WORKLOADS = ("Deployment", "StatefulSet", "DaemonSet", "Job")
 _ADMISSION = "/apis/admissionregistration.k8s.io"
@@ -54,12 +56,24 @@ class Platform(NamedTuple):
     folder: Path
 
 
+class OwnKubelets(Machines):
+    """The kubelets for the pods below one path. None of these pods has a volume."""
+
+    def __init__(self, api: Api, pods: str) -> None:
+        super().__init__(api)
+        self._pods = pods
+
+    def items(self, path: str) -> list[Raw]:
+        return super().items(self._pods) if path.endswith("/pods") else []
+
+
 class Tenant:
     """A namespace of this name. The objects outside it have the name as their label "case"."""
 
     def __init__(self, platform: Platform, name: str) -> None:
         self.platform, self.name = platform, name
         self.api = Api(platform.plane.server)
+        self._kubelets = OwnKubelets(self.api, self.path("Pod"))
         self.nodes_of = name
         """The case whose nodes this one uses."""
 
@@ -120,9 +134,11 @@ class Tenant:
         self.patch("Node", name, {"spec": {"taints": taints}})
 
     def wait_for(self, what: str, find: Callable[[], Any]) -> Any:
+        """Plays the kubelets until `find` returns something."""
         until = time.monotonic() + MAX_WAIT_SECONDS
         while not (found := find()):
             assert time.monotonic() < until, f"{self.name} waits in vain for {what}"
+            self._kubelets.act()
             time.sleep(LOOK_SECONDS)
         return found
 
@@ -175,39 +191,33 @@ class Tenant:
 
 @contextlib.contextmanager
 def running_platform(binaries: Path) -> Iterator[Platform]:
-    """A control plane with a webhook and with stand-ins for the kubelets."""
     with (
         tempfile.TemporaryDirectory() as name,
         Webhook(Path(name) / "webhook") as webhook,
         ControlPlane(
             binaries, Path(name), controllers=True, server_options=SERVER_OPTIONS
         ) as plane,
-        ThreadPoolExecutor(1) as thread,
     ):
         for kind, its_name, fields in _SHARED:
             plane.api.create(PATHS[kind], {"metadata": {"name": its_name}, **fields})
-        machines, ended = Machines(Api(plane.server)), threading.Event()
-
-        def act() -> None:
-            while not ended.wait(LOOK_SECONDS):
-                machines.act()
-
-        kubelets = thread.submit(act)
-        try:
-            yield Platform(plane, webhook, binaries, Path(name))
-        finally:
-            ended.set()
-            kubelets.result()
+        yield Platform(plane, webhook, binaries, Path(name))
 
 
-def write_records(file: Path, count: int, at_once: int, play: Callable[[int], Raw]) -> None:
-    """Adds to the file until it has `count` records, so an interrupted run can be continued."""
-    first = len(read(file)) if file.exists() else 0
-    pool = ThreadPoolExecutor(at_once)
+def write_records(file: Path, seed: str, count: int, play: Callable[[int], Raw]) -> int:
+    """Adds the cases that the file lacks, so a run can be continued. Returns 1 if one failed."""
+    done = {each["seed"] for each in read(file)} if file.exists() else set()
+    failed, pool = False, ThreadPoolExecutor(AT_ONCE)
+    seeds = {pool.submit(play, n): f"{seed}-{n}" for n in range(count) if f"{seed}-{n}" not in done}
     try:
-        for each in pool.map(play, range(first, count)):
-            sys.stderr.write(f"{each['time']} recorded {each['seed']}\n")
+        for case in as_completed(seeds):
+            if error := case.exception():
+                failed = True
+                sys.stderr.write(f"{seeds[case]} failed: {''.join(format_exception(error))}")
+                continue
+            line = json.dumps({"seed": seeds[case], **case.result()})
+            sys.stderr.write(f"{now()} recorded {seeds[case]}\n")
             with file.open("ab") as out:
-                out.write(gzip.compress(f"{json.dumps(each)}\n".encode(), mtime=0))
+                out.write(gzip.compress(f"{line}\n".encode(), mtime=0))
     finally:
         pool.shutdown(cancel_futures=True)
+    return int(failed)

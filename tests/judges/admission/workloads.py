@@ -80,7 +80,8 @@ def draw_workload(r: random.Random, kind: str, name: str, injector: Injector | N
         require(DISK, "ssd", "nvme"),
     )
     item = workload(kind, name, main, r.choice((2, 3)), injector)
-    return edited(item, *(edit for edit in extras if r.random() < 0.18))
+    at_once = Edit("set", ("spec", "terminationGracePeriodSeconds"), 0)  # for a quick recording
+    return edited(item, at_once, *(edit for edit in extras if r.random() < 0.18))
 
 
 def draw_change(r: random.Random, name: str) -> list[Edit]:
