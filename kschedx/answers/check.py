@@ -9,8 +9,10 @@ from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.api.kueue import QUEUE_LABEL
 from kschedx.api.node import Node
+from kschedx.api.record import replace
 from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
 from kschedx.gate.assumed_cluster import assumption, with_base, without_cluster_fixes
@@ -26,7 +28,9 @@ from kschedx.gate.findings import Checked, CheckOutcome, Finding, worse_than
 from kschedx.gate.pod_sets import resources_in
 from kschedx.gate.rules.already_failing import AlreadyFailing
 from kschedx.gate.rules.cannot_lose_a_node import CannotLoseANode
+from kschedx.gate.rules.field_conflict import FieldConflict
 from kschedx.gate.rules.not_checked import NotChecked
+from kschedx.gate.rules.replicas_reset import ReplicasReset
 from kschedx.gate.rules.table import RULE, is_error, outcome_of
 from kschedx.gate.settings import CheckSettings
 from kschedx.gate.suspects import with_fields
@@ -60,12 +64,17 @@ def check(  # noqa: PLR0913
         control_plane = control_plane_of(setup, snapshot)
 
     def simulate(
-        cluster: Snapshot, *steps: Rollable, also: Sequence[Workload] = (), with_fixes: bool = False
+        cluster: Snapshot,
+        *steps: Rollable,
+        also: Sequence[Workload] = (),
+        with_fixes: bool = False,
+        dip: int | None = None,
     ) -> RolloutReport:
         options = UpgradeOptions(
             also=tuple(also), new_pods=False, undo=with_fixes, fixes=with_fixes, policies=False
         )
-        return simulate_upgrade(cluster, steps, setup, options, control_plane)
+        dips = {} if dip is None else {Owner.of(steps[0]): dip}
+        return simulate_upgrade(cluster, steps, setup, replace(options, dips=dips), control_plane)
 
     settings = settings or CheckSettings()
     simulators = Simulators(control_plane, simulate, setup.version_assumed)
@@ -86,6 +95,7 @@ def check(  # noqa: PLR0913
     new = [*_without_repeats(new), *about_input]
     enabled = settings.apply_to(map(without_cluster_fixes, new) if assumed else new)
     reported = worse_than(enabled, with_current_names(accepted, enabled, manifests.items))
+    accepted_count, reported = len(enabled) - len(reported), _without_refused_drops(reported)
     if any(finding.suspects for finding in reported):
         reported = list(with_fields(reported, manifests))
     targets = (Checked(t.shown, t.place, t.change) for t in applied.targets)
@@ -121,7 +131,7 @@ def check(  # noqa: PLR0913
             map(outcome_of, new), key=list(CheckOutcome).index, default=CheckOutcome.PASSES
         ),
         fail_on=settings.fail_on,
-        accepted=len(enabled) - len(reported),
+        accepted=accepted_count,
         in_base=len(settings.apply_to(in_base)),
         known=tuple(finding.message for finding in settings.apply_to(in_base)),
         compared_to_base=change.base is not None,
@@ -148,6 +158,12 @@ def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
         for finding in findings
         if finding.rule != AlreadyFailing.code or finding.object not in named
     )
+
+
+def _without_refused_drops(findings: Sequence[Finding]) -> list[Finding]:
+    """Leave out "replicas-reset" beside a conflict, which says what forcing it would do."""
+    refused = {finding.object for finding in findings if finding.rule == FieldConflict.code}
+    return [f for f in findings if f.rule != ReplicasReset.code or f.object not in refused]
 
 
 def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source | None]]:

@@ -12,7 +12,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
 from kschedx.api.spread import ParallelMap, map_sequentially
 from kschedx.api.words import agree, few_names, join_names
-from kschedx.api.workloads.workload import Rollable, Workload, as_rollable
+from kschedx.api.workloads.workload import Rollable, Scalable, Workload, as_rollable
 from kschedx.cluster.clock import Timing, format_duration, grace_period
 from kschedx.cluster.ownership import (
     Owner,
@@ -28,7 +28,7 @@ from kschedx.fixes.fix import Fix
 from kschedx.gate.findings import Suspect
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.orders import MAX_RUNS, explore
+from kschedx.simulate.orders import MAX_RUNS, Exploration, explore
 from kschedx.simulate.scenarios.rollout.change import (
     RESTARTED,
     action_of,
@@ -68,6 +68,8 @@ class UpgradeOptions(Record):
 
     They are applied in the order of this list. The list may include the simulated workload itself.
     """
+    dips: Mapping[Owner, int] = field(default_factory=dict)
+    """The replicas that the apply leaves a workload, until its autoscaler raises them again."""
     notes: tuple[str, ...] = ()
     """Remarks on side effects of the change, such as deleted objects, and on what is unknown.
 
@@ -119,7 +121,7 @@ def simulate_upgrade(
         also=options.also,
         deletes_old_pods=True,
     )
-    explored = explore(rollout.simulate, control_plane.decisions, options.order)
+    explored = _explore(rollout, options)
     simulated, new_pods, new_pod = explored.worst.without_recovery(), None, None
     if simulated.succeeds:
         simulated.world.doubt_new_pods([rollout.owner])
@@ -151,7 +153,7 @@ def simulate_upgrade(
         best = None
     at_risk = worst.outcome is RolloutOutcome.DEADLOCK and best is not None
     outcome = RolloutOutcome.AT_RISK if at_risk else worst.outcome
-    teller = RolloutTeller(simulated, worst, new_pod)
+    teller = RolloutTeller(simulated, worst, new_pod, options.dips.get(rollout.owner))
     told = teller.not_modelled(not_modelled) if not_modelled else teller.story(outcome)
     usual = tuple(filter(None, [simulated.controller.assumption]))
     gaps = (
@@ -209,6 +211,20 @@ def simulate_upgrade(
     comparable = options.policies and scheduler is setup.scheduler and not simulated.doubted_pods
     report = _with_fixes(report, stuck, pods_of(snapshot, old))
     return replace(report, policies=compare_policies(stuck, outcome)) if comparable else report
+
+
+def _explore(rollout: Rollout, options: UpgradeOptions) -> Exploration[SimulatedRollout]:
+    """Try the orders of events. In one more, the rollout ends before an autoscaler ends a dip."""
+    explored = explore(rollout.simulate, rollout.control_plane.decisions, options.order)
+    item, dip = rollout.steps[0], options.dips.get(rollout.owner)
+    if explored.best.succeeds or options.order == "worst" or dip is None:
+        return explored
+    assert isinstance(item, Scalable)
+    dipped = replace(rollout, steps=(item.with_replicas(dip), *rollout.steps)).simulate()
+    if not dipped.succeeds:
+        return explored
+    worst = dipped if options.order == "best" else explored.worst
+    return replace(explored, worst=worst, best=dipped, runs=explored.runs + 1)
 
 
 def _with_deletions(report: RolloutReport, simulated: SimulatedRollout) -> RolloutReport:

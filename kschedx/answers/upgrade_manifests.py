@@ -79,7 +79,7 @@ def simulate_manifests(
     answer = _simulate_delivery(delivery, chosen, selection, setup, options)
     completing = {name for name, outcome in _outcomes(answer).items() if not outcome.stops}
     reasons = {
-        t.shown: Story("the upgrade may fail with a conflict", (f"A {conflict_message(t)}.",))
+        t.shown: Story("the upgrade may fail with a conflict", (as_sentence(conflict_message(t)),))
         for t in delivery.targets
         if t.conflicts and t.shown in completing
     }
@@ -190,12 +190,36 @@ def _simulate_delivery(
     options = replace(
         options,
         also=tuple(also.values()),
-        notes=(*delivery.notes(), *delivery.limits()),
+        dips={
+            t.owner: t.dip
+            for t in delivery.targets
+            if t.dip is not None and t.owner in also and t.dip < also[t.owner].replicas
+        },
+        notes=(*_scaling_notes(delivery, items), *delivery.notes(), *delivery.limits()),
         assumptions=(_ONE_OFF,) if _one_off_objects(delivery) else (),
     )
     if len(items) == 1:
         return simulate_upgrade(cluster, items, setup, options)
     return simulate_together(cluster, items, setup, options)
+
+
+def _scaling_notes(delivery: Delivery, simulated: Sequence[Rollable]) -> Iterator[str]:
+    """Yield a note for each workload whose replicas drop, or are not those of its manifest."""
+    sizes = {Owner.of(item): item.replicas for item in simulated}
+    remedies = []
+    for target in delivery.targets:
+        if (scaling := target.scaling) is None:
+            continue
+        is_tested = sizes.get(target.owner) == scaling.final != scaling.applied
+        if scaling.drops:
+            forced = "with --force-conflicts, " if target.conflicts else ""
+            then = as_sentence(scaling.tested_with("it") if is_tested else scaling.afterwards)
+            sentences = f"{forced}{scaling.drop(target.shown)}.", then, scaling.cause
+            remedy = "" if scaling.remedy in remedies else scaling.remedy
+            remedies.append(remedy)
+            yield " ".join(filter(None, (*sentences, remedy))).removesuffix(".")
+        elif is_tested:
+            yield scaling.tested_with(str(target.shown))
 
 
 def _outcomes(answer: Answer) -> dict[ObjectName, RolloutOutcome]:

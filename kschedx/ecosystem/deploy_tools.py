@@ -51,12 +51,14 @@ class DeployTool(Record):
     Such a tool removes the fields and objects that the new release no longer has. Other tools
     delete objects only if they are configured to prune.
     """
-    stops_at_conflicts: bool = False
-    """Whether the tool's server-side apply fails on a conflict.
+    stops_at_conflicts: str = ""
+    """The name of the tool's server-side apply, if that fails on a conflict; else empty.
 
     A conflict is a change to a field that another field manager owns. The user can avoid the
     failure by forcing conflicts.
     """
+    resets_replicas: str = ""
+    """A sentence on when the tool overwrites an autoscaler's replicas, if not at each apply."""
     hooks: tuple[str, ...] = ()
     """Annotations that mark an object as a hook, in order of precedence."""
     keep: tuple[Option, ...] = ()
@@ -83,7 +85,7 @@ HELM: Final = DeployTool(
     mark=RELEASE_NAME,
     manager="helm",
     keeps_releases=True,
-    stops_at_conflicts=True,
+    stops_at_conflicts="helm upgrade",
     hooks=(HELM_HOOK,),
     keep=(("helm.sh/resource-policy", "keep"),),
 )
@@ -93,13 +95,14 @@ _FLUX_RELEASE: Final = replace(
     name="Flux",
     mark="helm.toolkit.fluxcd.io/name",
     manager="helm-controller",
-    stops_at_conflicts=False,
+    stops_at_conflicts="",
 )
 _FLUX: Final = DeployTool(
     "flux-kustomize",
     "Flux",
     mark="kustomize.toolkit.fluxcd.io/name",
     manager="kustomize-controller",
+    resets_replicas="Flux does so again at every reconciliation.",
     keep=(("kustomize.toolkit.fluxcd.io/prune", "disabled"), *_FLUX_IGNORES),
     ignore=_FLUX_IGNORES,
     create_only=(FLUX_APPLY, "IfNotPresent"),
@@ -110,6 +113,10 @@ ARGO_CD: Final = DeployTool(
     "Argo CD",
     mark=TRACKING_ID,
     manager="argocd-controller",
+    resets_replicas=(
+        "Argo CD does so at every sync, unless ignoreDifferences has the field and "
+        "RespectIgnoreDifferences is true."
+    ),
     hooks=(ARGO_CD_HOOK, HELM_HOOK),
     keep=tuple((_SYNC_OPTIONS, w) for w in ("Prune=false", "Prune=confirm", "PruneLast=true")),
     replace=(_SYNC_OPTIONS, "Replace=true"),
@@ -123,6 +130,7 @@ Flux comes before Helm, because Flux also sets Helm's annotations.
 UNKNOWN: Final = DeployTool(
     "",
     "your tool",
+    stops_at_conflicts="a server-side apply",
     hooks=ARGO_CD.hooks,
     keep=tuple(option for each in DEPLOY_TOOLS for option in each.keep),
     ignore=_FLUX.ignore,
@@ -130,7 +138,7 @@ UNKNOWN: Final = DeployTool(
     replace=ARGO_CD.replace,
     force=ARGO_CD.force,
 )
-"""Fallback for an undetected deploy tool. It honours the annotations of all known tools."""
+"""Fallback for kubectl or an undetected tool. It honours the annotations of all known tools."""
 
 
 def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:

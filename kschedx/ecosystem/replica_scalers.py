@@ -2,6 +2,8 @@
 
 from typing import Final, NamedTuple
 
+from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
+
 
 class ReplicaScaler(NamedTuple):
     """A kind of object that sets the lowest and the highest number of replicas of a workload."""
@@ -9,12 +11,20 @@ class ReplicaScaler(NamedTuple):
     kind: str
     minimum: str
     maximum: str
+    starts_from_zero: bool = False
+    """Whether it scales up a workload with 0 replicas. That number turns a plain HPA off."""
 
 
 HPA: Final = ReplicaScaler("HorizontalPodAutoscaler", "spec.minReplicas", "spec.maxReplicas")
-SCALERS_BY_LABEL: Final = {
-    "scaledobject.keda.sh/name": ReplicaScaler(
-        "ScaledObject", "spec.minReplicaCount", "spec.maxReplicaCount"
-    ),
-}
+KEDA: Final = ReplicaScaler(
+    "ScaledObject", "spec.minReplicaCount", "spec.maxReplicaCount", starts_from_zero=True
+)
+SCALERS_BY_LABEL: Final = {"scaledobject.keda.sh/name": KEDA}
 """The kinds that write a HorizontalPodAutoscaler, by the label that has their object's name."""
+
+
+def scaler_behind(item: HorizontalPodAutoscaler) -> tuple[ReplicaScaler, str]:
+    """Return the kind and name of the object that writes an HPA, or else those of the HPA."""
+    labels = item.metadata.labels
+    writers = ((kind, labels[key]) for key, kind in SCALERS_BY_LABEL.items() if key in labels)
+    return next(writers, (HPA, item.name))

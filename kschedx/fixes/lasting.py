@@ -30,7 +30,7 @@ from kschedx.ecosystem.operators import (
     SELECTOR,
 )
 from kschedx.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
-from kschedx.ecosystem.replica_scalers import HPA, SCALERS_BY_LABEL
+from kschedx.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.fixes.commands import await_revision_command
 from kschedx.fixes.diffs import Diff, diff_of
 from kschedx.fixes.edits.deletions import RecreatePods
@@ -165,19 +165,18 @@ def _in_autoscaler(
         return None
     wanted = target.namespace, target.kind.partition(".")[0], target.name
     for _, scaler in sorted(snapshot.all(HorizontalPodAutoscaler).items()):
-        reference, labels = scaler.spec.scale_target_ref, scaler.metadata.labels
+        reference = scaler.spec.scale_target_ref
         if (scaler.namespace, reference.kind, reference.name) != wanted:
             continue
-        label = next((key for key in SCALERS_BY_LABEL if key in labels), "")
-        known = SCALERS_BY_LABEL.get(label, HPA)
-        name = f"{known.kind} {labels.get(label, scaler.name)}"
+        known, own_name = scaler_behind(scaler)
+        name = f"{known.kind} {own_name}"
         grows = isinstance(item, Workload) and replicas > item.replicas
         fields = [
             *([known.minimum] if grows or scaler.minimum > replicas else []),
             *([known.maximum] if not grows or scaler.maximum < replicas else []),
         ]
         advice = f"Set {' and '.join(fields)} of {name} to {replicas}, or it reverts the change."
-        source = None if label else deliverer(scaler, snapshot)
+        source = deliverer(scaler, snapshot) if known is HPA else None
         step = replace(step, scaled_by=name, command="", patch=())
         return Lasting(step, (advice, *(source.sentences(name) if source else ())))
     return None

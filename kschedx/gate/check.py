@@ -22,6 +22,7 @@ from kschedx.gate.rules.immutable_field import ImmutableField
 from kschedx.gate.rules.not_checked import NotChecked
 from kschedx.gate.rules.rule import CheckContext
 from kschedx.gate.rules.table import RULE, RULES, is_error
+from kschedx.gate.scaling import Scaling
 from kschedx.gate.suspects import places_of, with_fields
 from kschedx.gate.targets import CHANGED, workloads_of
 from kschedx.simulate.control_plane import ControlPlane
@@ -72,9 +73,22 @@ def run_rules(
 
         findings = (*findings, *check_runs(context))
     placed = (replace(f, place=f.place or places.get(f.object)) for f in findings)
-    pointed = [_in_custom_resource(finding, applied) for finding in placed]
+    scalings = {target.shown: target.scaling for target in delivery.targets}
+    noted = (_with_tested_number(finding, scalings.get(finding.object)) for finding in placed)
+    pointed = [_in_custom_resource(finding, applied) for finding in noted]
     pointed = _with_variables_doubted(pointed, delivery.manifests, _is_about_value)
     return _with_variables_doubted(pointed, delivery.base, _is_refused_change), applied
+
+
+def _with_tested_number(finding: Finding, scaling: Scaling | None) -> Finding:
+    """Say where the number of pods is from, if it is not the one in the manifest."""
+    rule = RULE[finding.rule]
+    if scaling is None or scaling.final == scaling.applied:
+        return finding
+    is_in_dip = finding.about == NEXT_ROLLOUT and scaling.dip is not None
+    if is_in_dip or not (rule.stops_pods or rule.puts_at_risk):
+        return finding
+    return replace(finding, notes=(f"{scaling.tested_with('It')}.", *finding.notes))
 
 
 def _is_refused_change(finding: Finding) -> bool:
@@ -193,9 +207,9 @@ def _hiding_findings(
     """Return the findings of the base manifests that can count as already known.
 
     A known finding hides the same finding in the new manifests. Three kinds of findings are left
-    out. The first are errors that recur with every change: those of hooks, and of workloads that
-    overwrite another field manager's fields. The second are "not-checked" findings about an object
-    whose manifest has changed. The third are the workloads that are already failing.
+    out. The first recur with every change: errors of hooks and of workloads that overwrite another
+    field manager's fields, and the rules that say so. The second are "not-checked" findings about
+    an object whose manifest has changed. The third are the workloads that are already failing.
     """
     recurring = {ObjectName.of(hook.item) for hook in manifests.hooks}
     recurring |= {target.shown for target in base.targets if target.overwrites}
@@ -209,6 +223,7 @@ def _hiding_findings(
         finding
         for finding in findings
         if finding.rule != AlreadyFailing.code
+        and not RULE[finding.rule].recurs
         and not (finding.object in recurring and is_error(finding))
         and not (finding.object in changed and RULE[finding.rule].leaves_unchecked)
     ]

@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Self
 
 from kschedx.api.core import Namespace
+from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
@@ -17,12 +18,13 @@ from kschedx.api.words import agree, join_names
 from kschedx.api.workloads.kruise import IN_PLACE
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.revision import ControllerRevision
-from kschedx.api.workloads.workload import Workload
+from kschedx.api.workloads.workload import Scalable, Workload
 from kschedx.cluster.clock import Calendar
-from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.cluster.ownership import Owner, owner_of, replicas_of
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import ARGO_CD, ARGO_CD_HOOK, UNKNOWN, has_option, release_of
 from kschedx.gate.findings import deletions
+from kschedx.gate.scaling import stored_scalers
 from kschedx.gate.targets import SAME, CheckTarget, targets
 from kschedx.snapshot.admission.apply import Applier, has_all_fields
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
@@ -138,11 +140,26 @@ class Delivery(Record, dict=True):
         """Return notes on incomplete input, and on what is not covered of custom resources."""
         base = self.applier.base or Snapshot()
         notes = (*self.manifests.written.warnings, *base.warnings, *self._new_namespaces())
+        notes += tuple(self._unread_scalers())
         if not self.resources:
             return notes
         from kschedx.gate.resource_change import limits
 
         return (*notes, *limits(self.resources, failing))
+
+    def _unread_scalers(self) -> Iterator[str]:
+        """Yield a note on workloads that lose replicas, if their autoscalers would not be seen."""
+        names = [
+            str(target.shown)
+            for target in self.targets
+            if isinstance(target.before, Scalable) and target.scaling is None
+            if 0 < replicas_of(target.item) < target.before.replicas
+        ]
+        if names and not self.before.read(HorizontalPodAutoscaler):
+            yield (
+                "HorizontalPodAutoscalers were not read, so none is assumed to scale "
+                f"{join_names(names)} up again"
+            )
 
     def _new_namespaces(self) -> Iterator[str]:
         """Yield a note on namespaces that only an option such as Helm's would create."""
@@ -239,13 +256,12 @@ def plan_delivery(
         from kschedx.gate.operated import resource_changes
 
         resources = resource_changes(manifests, applier)
-    all_targets = targets(
-        manifests, applier, filter(None, (resource.target for resource in resources))
+    delivery = Delivery(cluster, manifests, applier, (), (), release, resources, change.base)
+    pruned = tuple(
+        _pruned_objects(change, (*last, *_dropped_scalers(change, last, cluster)), delivery)
     )
-    delivery = Delivery(
-        cluster, manifests, applier, all_targets, (), release, resources, change.base
-    )
-    return replace(delivery, pruned=tuple(_pruned_objects(change, last, delivery)))
+    operated = filter(None, (resource.target for resource in resources))
+    return replace(delivery, pruned=pruned, targets=targets(manifests, applier, pruned, operated))
 
 
 def _has_left_server_side(stored: Sequence[Object], owners: Sequence[FieldOwners]) -> bool:
@@ -273,6 +289,21 @@ def _applied_last(change: ManifestChange, cluster: Snapshot) -> list[Object]:
     }
     stored = (item for kind in _IN_RELEASES for item in cluster.all(kind).values() if releases)
     return [item for item in stored if (item.namespace, release_of(item, item)) in releases]
+
+
+def _dropped_scalers(
+    change: ManifestChange, last: Sequence[Object], cluster: Snapshot
+) -> Iterator[Object]:
+    """Yield the HPAs that `last` lacks, and whose own or whose ScaledObject's manifest is gone."""
+    kept = {limits.key for limits in change.manifests.replica_ranges}
+    in_base = {limits.key for limits in change.base.replica_ranges} if change.base else set()
+    releases = set() if change.base else {(item.namespace, release_of(item, item)) for item in last}
+    listed = {key_of(item) for item in last if isinstance(item, HorizontalPodAutoscaler)}
+    for item, limits in stored_scalers(cluster):
+        # KEDA copies the annotations of a ScaledObject to its HPA.
+        was_applied = limits.key in in_base or (item.namespace, release_of(item, item)) in releases
+        if was_applied and limits.key not in kept and key_of(item) not in listed:
+            yield item
 
 
 def _pruned_objects(

@@ -81,7 +81,9 @@ def check_alone(
     """Apply only these objects to the cluster `start`, and run the rules about new pods."""
     plane = context.applied.control_plane
     applier = Applier(start, manifests.written, plane.server)
-    all_targets = targets(manifests, applier, filter(None, (change.target for change in resources)))
+    all_targets = targets(
+        manifests, applier, (), filter(None, (change.target for change in resources))
+    )
     delivery = Delivery(start, manifests, applier, all_targets, resources=resources)
     applied = apply(delivery, plane, with_fixes=context.applied.with_fixes)
     scopes = RuleScope.POD_CREATION, RuleScope.PLACEMENT

@@ -10,7 +10,7 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, Volume
 from kschedx.api.record import Record, replace
-from kschedx.api.workloads.workload import Rollable
+from kschedx.api.workloads.workload import Rollable, Scalable
 from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import ObjectName
@@ -80,6 +80,7 @@ def next_rollout_problems(
             and not target.why_not_simulated
             and (target.change != SAME or strategy_of(item) != strategy_of(target.before))
             and target.shown not in stuck
+            and not (target.scaling and target.scaling.is_idle)  # it can roll out without pods
             and (target.change == CHANGED or all(live.node for live in start.pods(target)))
             and item.needs_spare_capacity
         ):
@@ -89,6 +90,8 @@ def next_rollout_problems(
 def _check_next_rollout(
     applied: Applied, target: CheckTarget, item: Rollable, simulate: Simulate
 ) -> Iterator[NextRolloutProblem]:
+    if target.dip is not None and isinstance(item, Scalable):  # the next apply lowers them too
+        item = item.with_replicas(target.dip)
     steps = [with_restart_annotation(item)]
     if target.change == CHANGED:
         steps.insert(0, item)

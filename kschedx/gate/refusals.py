@@ -64,9 +64,14 @@ def refusal_message(refused: InvalidField, fix: Fix | None = None) -> str:
 
 
 def conflict_message(target: CheckTarget) -> str:
-    """Return the sentence that says why a server-side apply of the workload fails."""
+    """Return the clause that says why a server-side apply of the workload fails."""
     fields = join_names([f"spec.{field}" for field in target.overwrites])
     return (
-        f"helm upgrade fails unless it has --force-conflicts: the manifest changes {fields}, "
-        f"which somebody else has set since, such as an autoscaler or kubectl"
+        f"{target.conflicts} fails unless it has --force-conflicts: the manifest changes "
+        f"{fields}, which {other_manager(target) or 'somebody else'} has set since"
     )
+
+
+def other_manager(target: CheckTarget) -> str:
+    """Return the autoscaler that explains the whole conflict; empty if none does."""
+    return target.scaling.scaler if target.scaling and target.overwrites == ("replicas",) else ""

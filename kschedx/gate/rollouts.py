@@ -1,6 +1,7 @@
 """Simulates the rollouts of changed workloads, and collects those with a problem."""
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 from typing import Final, Protocol
 
 from kschedx.api.record import Record, replace
@@ -57,11 +58,12 @@ class Simulate(Protocol):
         *steps: Rollable,
         also: Sequence[Workload] = (),
         with_fixes: bool = False,
+        dip: int | None = None,
     ) -> RolloutResult:
         """Simulate rolling out one workload to each version in `steps`, one after the other.
 
         `also` lists, in order, all workloads that change at the same time as the first step. It may
-        include this workload.
+        include this workload. `dip` is the number of replicas that the apply leaves for a while.
         """
 
 
@@ -117,15 +119,12 @@ def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutPr
     for target in uncertain:
         also = workloads_of(uncertain) if together else []
         assert target.rollable is not None
-        result = simulate(applied.after, target.rollable, also=also, with_fixes=applied.with_fixes)
+        roll = partial(simulate, with_fixes=applied.with_fixes, dip=target.dip)
+        result = roll(applied.after, target.rollable, also=also)
         if applied.delivery.pruned and _uses_disks(applied, target):
             # The pods of deleted workloads are still there when the new pod is placed.
-            result = simulate(
-                applied.with_non_workloads,
-                target.rollable,
-                also=workloads_of(_in_order(applied)),
-                with_fixes=applied.with_fixes,
-            )
+            in_order = workloads_of(_in_order(applied))
+            result = roll(applied.with_non_workloads, target.rollable, also=in_order)
         elif result.outcome.finding:
             result = _unstuck_in_manifest_order(applied, target, simulate) or result
         if result.outcome.stops or result.waits_outside:

@@ -1,6 +1,6 @@
 """The workloads of the manifests, each compared with its version in the cluster."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import Final
 
 from kschedx.api.meta import Object
@@ -29,6 +29,7 @@ from kschedx.cluster.ownership import (
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import has_option
 from kschedx.gate.findings import Change
+from kschedx.gate.scaling import Scalers, Scaling
 from kschedx.snapshot.admission.apply import Applier, Update
 from kschedx.snapshot.admission.defaults import apply_defaults, with_referenced_template
 from kschedx.snapshot.admission.validation import (
@@ -39,7 +40,6 @@ from kschedx.snapshot.admission.validation import (
     refused_by_kueue,
 )
 from kschedx.snapshot.files.manifests import Manifests
-from kschedx.snapshot.files.other_resources import ReplicaRange
 from kschedx.snapshot.kinds import ROLLED_OUT, WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 
@@ -67,12 +67,14 @@ class CheckTarget(Record):
     refused: tuple[InvalidField, ...] = ()
     overwrites: tuple[str, ...] = ()
     """The fields that another field manager has set and that the manifest changes."""
-    conflicts: bool = False
-    """Whether server-side apply fails because of the fields in `overwrites`."""
+    conflicts: str = ""
+    """The apply that fails because of `overwrites`, such as "helm upgrade"; empty if none does."""
     replaces: Object | None = None
     """The object in the cluster that is deleted so that this one can be created in its place."""
     unread: Owner | None = None
     """The custom workload that was not read, although it decides how this one rolls out."""
+    scaling: Scaling | None = None
+    """What an autoscaler does with the replicas. `item` has the number that it ends at."""
 
     @property
     def owner(self) -> Owner:
@@ -95,6 +97,11 @@ class CheckTarget(Record):
         return None if self.unread else as_rollable(self.item)
 
     @property
+    def dip(self) -> int | None:
+        """The replicas that the apply leaves until the autoscaler raises them; None without."""
+        return self.scaling.dip if self.scaling else None
+
+    @property
     def why_not_simulated(self) -> str:
         """The reason why the target's pods cannot be simulated; empty if they can."""
         # Not at the top: `why` needs this module, and mostly not the simulator.
@@ -106,18 +113,21 @@ class CheckTarget(Record):
 
 
 def targets(
-    manifests: Manifests, applier: Applier, others: Iterable[CheckTarget] = ()
+    manifests: Manifests,
+    applier: Applier,
+    pruned: Collection[Object],
+    others: Iterable[CheckTarget] = (),
 ) -> tuple[CheckTarget, ...]:
     """Return the workloads and bare pods of the manifests, and `others`, in manifest order."""
-    ranges = {Owner(r.kind, r.namespace, r.name): r for r in manifests.replica_ranges}
     workloads = [
-        _scale_to_range(_target(manifest, manifests, applier), ranges.get(Owner.of(manifest)))
+        _target(manifest, manifests, applier)
         for kind in WITH_PODS
         for manifest in manifests.objects.all(kind).values()
     ]
+    workloads = list(_with_referenced_templates(workloads, applier.stored))
     workloads = [
         replace(target, unread=unread_owner(target.item, applier.stored))
-        for target in _with_referenced_templates(workloads, applier.stored)
+        for target in _autoscaled(workloads, Scalers(manifests, applier, pruned))
     ]
     workloads += (*_next_jobs(manifests, applier.server), *others)
     places = {(kind.kind_name, key): n for n, (kind, key) in enumerate(manifests.written.sources)}
@@ -181,21 +191,35 @@ def _target(manifest: Object, manifests: Manifests, applier: Applier) -> CheckTa
     ):
         return new
     item = before if runs_to_completion(before) else update.item  # its pods stay as they are
-    stops = deliverer.stops_at_conflicts and update.owners.server_side and update.overwrites
+    stops = deliverer.stops_at_conflicts if update.owners.server_side and update.overwrites else ""
     change = _change(before, item)
-    return CheckTarget(item, before, name, place, change, refused, update.overwrites, bool(stops))
+    return CheckTarget(item, before, name, place, change, refused, update.overwrites, stops)
 
 
-def _scale_to_range(target: CheckTarget, limits: ReplicaRange | None) -> CheckTarget:
-    """Return the workload with its replica count kept within its autoscaler's range."""
+def _autoscaled(written: list[CheckTarget], scalers: Scalers) -> Iterator[CheckTarget]:
+    """Yield the targets, each with the number of replicas at which its autoscaler ends.
+
+    A stored workload becomes a target too if an autoscaler of the manifests changes its size.
+    """
+    yield from (_scaled(target, scalers) for target in written)
+    owners = {target.owner for target in written}
+    for item, place in scalers.stored_workloads():
+        target = CheckTarget(item, item, ObjectName.of(item), place, SAME)
+        if target.owner not in owners and (target := _scaled(target, scalers)).item is not item:
+            yield target
+
+
+def _scaled(target: CheckTarget, scalers: Scalers) -> CheckTarget:
     item, before = target.item, target.before
-    if limits is None or not isinstance(item, Scalable):
+    if not isinstance(item, Scalable):
         return target
-    replicas = max(limits.minimum, min(replicas_of(before or item), limits.maximum))
-    sized: Object = item.with_replicas(replicas)
+    scaling = scalers.scaling(item, before or target.replaces)
+    if scaling is None or scaling.final == item.replicas:
+        return replace(target, scaling=scaling)
+    sized: Object = item.with_replicas(scaling.final)
     if before is not None and sized == before:
         sized = before
-    return replace(target, item=sized, change=_change(before, sized))
+    return replace(target, item=sized, change=_change(before, sized), scaling=scaling)
 
 
 def _change(before: Object | None, item: Object) -> Change:

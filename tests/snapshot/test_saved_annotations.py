@@ -13,6 +13,7 @@ READS = re.compile(
 )
 NOT_SAVED = {
     "argocd.argoproj.io/hook": "it is read from manifests",
+    "autoscaling.keda.sh/paused": "it is read from manifests",
     "autoscaling.keda.sh/paused-replicas": "it is read from manifests",
     "kubectl.kubernetes.io/last-applied-configuration": "it may hold secrets; its paths are saved",
     "kubernetes.io/limit-ranger": "it is a message; the LimitRange is compared instead",

@@ -53,3 +53,22 @@ def stored(manifest: str, *metadata: dict) -> str:
         )
     pod = running(f"{name}-0", "", "a", (item["kind"], name), labels={"app": name}, **spec)
     return document("apps/v1", item["kind"], item["metadata"], spec=item["spec"]) + pod
+
+
+def hpa(minimum=1, maximum=20, target="db", kind="StatefulSet", **metadata) -> str:
+    spec = {"minReplicas": minimum, "maxReplicas": maximum}
+    spec["scaleTargetRef"] = {"kind": kind, "name": target}
+    metadata = {"name": "db", "namespace": "prod", **metadata}
+    return document("autoscaling/v2", "HorizontalPodAutoscaler", metadata, spec=spec)
+
+
+def keda_hpa(**more) -> str:
+    """The HPA that KEDA makes of `scaled_object`."""
+    return hpa(name="keda-hpa-db", labels={"scaledobject.keda.sh/name": "db"}, **more)
+
+
+def scaled_object(minimum=0, kind="StatefulSet", **annotations) -> str:
+    annotations = {f"autoscaling.keda.sh/{key}": text for key, text in annotations.items()}
+    metadata = {"name": "db", "namespace": "prod", "annotations": annotations}
+    spec = {"scaleTargetRef": {"kind": kind, "name": "db"}, "minReplicaCount": minimum}
+    return document("keda.sh/v1alpha1", "ScaledObject", metadata, spec=spec)

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from kschedx.api.words import join_names
 from kschedx.gate import suspects
 from kschedx.gate.findings import Finding, Severity
+from kschedx.gate.refusals import other_manager
 from kschedx.gate.rules.rule import CheckContext, CheckRule
 
 
@@ -15,24 +16,25 @@ class FieldConflict(CheckRule):
     severity = Severity.ERROR
     summary = "A change of a field that somebody else has set"
     description = (
-        "a field that an autoscaler or a person has set, and that Helm's server-side apply would "
-        "change. Disable it if you use `--force-conflicts`"
+        "a field that an autoscaler or a person has set, and that a server-side apply of Helm "
+        "or kubectl would change. Disable it if you use `--force-conflicts`"
     )
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
-        for target in context.applied.targets:
-            if target.conflicts:
-                fields = [f"spec.{field}" for field in target.overwrites]
-                yield Finding(
-                    self.code,
-                    target.shown,
-                    f"helm upgrade would fail with a conflict in {target.shown}",
-                    (
-                        f"somebody else has set {join_names(fields)} since, "
-                        "such as an autoscaler or kubectl"
-                    ),
-                    remedy=(
-                        "Leave that out of the manifest, or overwrite it with --force-conflicts."
-                    ),
-                    suspects=suspects.at(*fields),
-                )
+        for target in (each for each in context.applied.targets if each.conflicts):
+            fields = [f"spec.{field}" for field in target.overwrites]
+            names, scaling = join_names(fields), target.scaling
+            label = f"somebody else has set {names} since, such as an autoscaler or kubectl"
+            if manager := other_manager(target):
+                label = f"{manager} has set {names} since"
+            remedy = "Leave that out of the manifest, or overwrite it with --force-conflicts."
+            if scaling and scaling.drops:
+                remedy += f" If you overwrite it, {scaling.drop(target.shown)}."
+            yield Finding(
+                self.code,
+                target.shown,
+                f"{target.conflicts} would fail with a conflict in {target.shown}",
+                label,
+                remedy=remedy,
+                suspects=suspects.at(*fields),
+            )

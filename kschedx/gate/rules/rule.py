@@ -63,6 +63,8 @@ class CheckRule(ABC):
     """Whether a finding means that its object was not checked."""
     puts_at_risk: ClassVar[bool] = False
     """Whether a finding means that a tool that waits for the workload may wait forever."""
+    recurs: ClassVar[bool] = False
+    """Whether each apply does the harm anew, so that the same finding in the base is no excuse."""
 
     @abstractmethod
     def find(self, context: CheckContext) -> Iterator[Finding]:

@@ -21,6 +21,7 @@ from kschedx.gate.rules.not_checked import NotChecked
 from kschedx.gate.rules.not_created import PodsNotCreated
 from kschedx.gate.rules.not_rendered import NotRendered
 from kschedx.gate.rules.preempts import Preempts
+from kschedx.gate.rules.replicas_reset import ReplicasReset
 from kschedx.gate.rules.rollout_at_risk import RolloutAtRisk
 from kschedx.gate.rules.rollout_deadlock import RolloutDeadlock
 from kschedx.gate.rules.rule import CheckRule
@@ -47,6 +48,7 @@ RULES: Final[tuple[CheckRule, ...]] = (
     CannotLoseANode(),
     StealsSlot(),
     ClaimDeleted(),
+    ReplicasReset(),
     UnknownField(),
     NotChecked(),
 )

@@ -4,7 +4,7 @@ A live cluster shows this in labels, annotations and managedFields. A file from 
 has a single annotation instead, with the paths of the saved fields.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any, Final
 
 import msgspec
@@ -26,6 +26,8 @@ from kschedx.snapshot.snapshot import Snapshot, decode_annotation, with_annotati
 
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 FIELD_OWNERS: Final = "kschedx.io/field-owners"
+_CLIENT_SIDE: Final = "kubectl-client-side-apply"
+"""The field manager of `kubectl apply` without --server-side."""
 
 
 class FieldOwners(Struct, frozen=True):
@@ -76,26 +78,41 @@ def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
     kept = has_option(item, *deploy_tool.keep)
     owners = FieldOwners(deploy_tool.code, kept=kept, eks_add_on=EKS_MANAGER in managers)
     its_own = [each for each in entries if each[0].manager == deploy_tool.manager]
-    last = None if deploy_tool.keeps_releases else _last_applied(item)
+    is_client_side = not (deploy_tool.keeps_releases or _kubectl_went_server_side(entries))
+    last = _last_applied(item) if is_client_side else None
     # Others apply server-side too, but only a few fields. The last-applied annotation says more.
     applying = [
         (entry, spec)
         for entry, spec in its_own or (entries if last is None else ())
         if entry.operation == "Apply" and ("f:template" in spec or isinstance(item, MERGED))
     ]
+    # A server-side apply takes over the fields in that annotation without a conflict.
+    has_annotation = not deploy_tool.keeps_releases and LAST_APPLIED in item.metadata.annotations
+    foreign = [each for each in entries if not (has_annotation and each[0].manager == _CLIENT_SIDE)]
     if applying and not (deploy_tool.keeps_releases and _updated_last(original, deploy_tool)):
         entry, owned = max(applying, key=lambda each: "f:selector" in each[1])
-        others = union(spec for other, spec in entries if other is not entry)
+        others = union(spec for other, spec in foreign if other is not entry)
         return replace(owners, server_side=True, own=owned, others=others)
     if last is not None:
         # The manager that writes the annotation has the selector, which cannot change.
-        others = union(spec for _, spec in entries if "f:selector" not in spec)
+        others = union(spec for _, spec in foreign if "f:selector" not in spec)
         return replace(owners, server_side=False, own=last, others=others)
     if its_own and deploy_tool.keeps_releases:
         owned = union(spec for _, spec in its_own)
         others = union(spec for entry, spec in entries if entry.manager != deploy_tool.manager)
         return replace(owners, server_side=False, own=owned, with_defaults=True, others=others)
     return owners
+
+
+def _kubectl_went_server_side(entries: Iterable[tuple[_Entry, Fields]]) -> bool:
+    """Return whether kubectl's last apply was server-side. It keeps the last-applied annotation."""
+    applies = [
+        (entry.time or "", entry.manager == _CLIENT_SIDE)
+        for entry, spec in entries
+        if entry.manager == _CLIENT_SIDE
+        or ((entry.manager, entry.operation) == ("kubectl", "Apply") and "f:selector" in spec)
+    ]
+    return bool(applies) and not max(applies)[1]
 
 
 def _updated_last(original: dict[str, Any] | None, tool: DeployTool) -> bool:

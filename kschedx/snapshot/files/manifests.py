@@ -261,7 +261,7 @@ class Manifests(Record, dict=True):
         """Replica limits from HorizontalPodAutoscalers and KEDA ScaledObjects."""
         scalers = filter(self.hook_rules.stays, self.written.all(HorizontalPodAutoscaler).values())
         ranges = (
-            *map(ReplicaRange.of, scalers),
+            *(ReplicaRange.of(scaler, self.source(scaler)) for scaler in scalers),
             *(c.replica_range for c in self.custom),
         )
         return tuple(filter(None, ranges))

@@ -6,10 +6,14 @@ from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.numbers import parse_integer
 from kschedx.api.record import Record
 from kschedx.ecosystem.custom_resources import RENDERERS, makes_pods, text_at
+from kschedx.ecosystem.replica_scalers import KEDA, scaler_behind
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.snapshot import Source
 
 _PAUSED_AT: Final = "autoscaling.keda.sh/paused-replicas"
+_PAUSED: Final = "autoscaling.keda.sh/paused"
+_NOT_PAUSED: Final = ("0", "f", "false")
+"""The values that Go reads as false. KEDA pauses at any other."""
 _KEDA_MAXIMUM: Final = 100
 
 
@@ -21,11 +25,32 @@ class ReplicaRange(Record):
     name: str
     minimum: int
     maximum: int
+    scaler: str
+    """The autoscaler's kind and name, such as "ScaledObject web"."""
+    starts_from_zero: bool = False
+    paused: bool = False
+    """Whether the autoscaler leaves any number of replicas as it is."""
+    source: Source | None = None
+    """The autoscaler's position in the manifests; None if it is from the cluster."""
 
     @classmethod
-    def of(cls, scaler: HorizontalPodAutoscaler) -> Self:
-        target = scaler.spec.scale_target_ref
-        return cls(target.kind, scaler.namespace, target.name, scaler.minimum, scaler.maximum)
+    def of(cls, item: HorizontalPodAutoscaler, source: Source | None = None) -> Self:
+        target, (known, name) = item.spec.scale_target_ref, scaler_behind(item)
+        return cls(
+            target.kind,
+            item.namespace,
+            target.name,
+            item.minimum,
+            item.maximum,
+            f"{known.kind} {name}",
+            starts_from_zero=known.starts_from_zero or not item.minimum,
+            source=source,
+        )
+
+    @property
+    def key(self) -> tuple[str, str]:
+        """The identity of the autoscaler. A ScaledObject and its HPA have the same."""
+        return self.namespace, self.scaler
 
 
 class OtherResource(Record):
@@ -82,14 +107,23 @@ class OtherResource(Record):
     @property
     def replica_range(self) -> ReplicaRange | None:
         """The replica limits if this is a KEDA ScaledObject, otherwise None."""
-        if (self.group, self.kind) != ("keda.sh", "ScaledObject"):
+        if (self.group, self.kind) != ("keda.sh", KEDA.kind):
             return None
         annotations = value_at(self.value, "metadata.annotations")
-        paused = annotations.get(_PAUSED_AT) if isinstance(annotations, dict) else None
+        annotations = annotations if isinstance(annotations, dict) else {}
         minimum = parse_integer(text_at(self.spec, "minReplicaCount")) or 0
         maximum = parse_integer(text_at(self.spec, "maxReplicaCount")) or _KEDA_MAXIMUM
-        if (fixed := parse_integer(str(paused))) is not None:
+        if (fixed := parse_integer(str(annotations.get(_PAUSED_AT)))) is not None:
             minimum = maximum = fixed
-        kind = text_at(self.spec, "scaleTargetRef.kind") or "Deployment"
-        name = text_at(self.spec, "scaleTargetRef.name")
-        return ReplicaRange(kind, self.namespace, name, minimum, maximum)
+        paused = str(annotations.get(_PAUSED, False)).lower() not in _NOT_PAUSED
+        return ReplicaRange(
+            text_at(self.spec, "scaleTargetRef.kind") or "Deployment",
+            self.namespace,
+            text_at(self.spec, "scaleTargetRef.name"),
+            minimum,
+            maximum,
+            f"{self.kind} {self.name}",
+            KEDA.starts_from_zero,
+            paused=paused and fixed is None,
+            source=self.source,
+        )

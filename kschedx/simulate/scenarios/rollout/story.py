@@ -42,8 +42,14 @@ class RolloutTeller:
     """Writes the text that summarizes one simulated rollout."""
 
     def __init__(
-        self, rollout: SimulatedRollout, run: RolloutRun, new_pod: NewPod | None = None
+        self,
+        rollout: SimulatedRollout,
+        run: RolloutRun,
+        new_pod: NewPod | None = None,
+        dip: int | None = None,
     ) -> None:
+        """`dip` is the number of replicas that the apply leaves until an autoscaler raises it."""
+        self._dips = dip is not None
         self._rollout = rollout
         self._run = run
         self._new_pod = new_pod
@@ -407,7 +413,8 @@ class RolloutTeller:
     def _warnings(self, outcome: RolloutOutcome) -> Iterator[str]:
         ready, stuck = self._run.ready, self._stuck
         if outcome is RolloutOutcome.AT_RISK and not (self._new_pod or self._rollout.doubted_pods):
-            yield "That depends on timing: in another order of events, the rollout is not stuck."
+            other = "if the autoscaler is slow" if self._dips else "in another order of events"
+            yield f"That depends on timing: {other}, the rollout is not stuck."
         name = f"{self._rollout.owner.kind} {self._rollout.owner.name}"
         left = (
             ready is not None
@@ -445,6 +452,8 @@ class RolloutTeller:
         ready = self._run.ready
         if self._run.has_downtime:
             yield f"For a while, {name} is down, with no Ready pod."
+        elif self._dips:
+            return  # the note on the autoscaler has the lower number
         elif ready is not None and ready.lowest < min(ready.before, self._run.wanted):
             yield f"For a while, {name} has only {ready.lowest} of {ready.before} Ready pods."
 
