@@ -350,7 +350,7 @@ def find_unknown_removals(keeping: Delivery, change: ManifestChange) -> UnknownR
     """
     removing = plan_delivery(change, keeping.before, keeping.applier.server, assume_removal=True)
     pairs = zip(keeping.targets, removing.targets, strict=False)
-    changed = [str(one.shown) for one, other in pairs if one != other]
+    changed = [str(one.shown) for one, other in pairs if _differ_in_fields(one, other)]
     pruned = [str(ObjectName.of(item)) for item in removing.pruned if item not in keeping.pruned]
     reasons = []
     if changed and not pruned and keeping.before.assumed_nodes:  # the base shows all else
@@ -375,6 +375,13 @@ def find_unknown_removals(keeping: Delivery, change: ManifestChange) -> UnknownR
             f"Use {'' if change.base else '--base, '}--prune or --no-prune."
         )
     return UnknownRemovals(removing, reasons) if reasons else None
+
+
+def _differ_in_fields(one: CheckTarget, other: CheckTarget) -> bool:
+    """Return whether two results of an apply differ, and not because an autoscaler is deleted."""
+    if one.scaling and other.scaling and one.scaling.applied == other.scaling.applied:
+        return one != other and one.scaling.why_off == other.scaling.why_off
+    return one != other
 
 
 def delete_objects(cluster: Snapshot, items: Sequence[Object]) -> Snapshot:

@@ -234,7 +234,9 @@ def test_a_deleted_autoscaler_brings_no_replicas_back(shop, stored, written, nam
     assert shop.rules(new, "--no-prune", base=base) == [DEADLOCK, RESET]
     assert shop.rules(new + written, base=base) == [DEADLOCK, RESET]
     assert shop.rules(new + written) == [DEADLOCK, RESET]
-    assert sorted(shop.rules(new)) == ["not-checked", RESET]
+    (doubt,) = (f for f in findings(shop, new) if f["rule"] != RESET)
+    assert doubt["rule"] == "not-checked"
+    assert doubt["notes"][0].startswith("It is not known whether Helm deletes Horizontal")
 
 
 @pytest.mark.parametrize(
