@@ -8,6 +8,7 @@ such a list.
 
 import re
 from collections.abc import Iterator, Mapping
+from functools import lru_cache
 from typing import Final, Self
 
 from kschedx.api.errors import UsageError
@@ -294,6 +295,7 @@ def term_errors(term: NodeSelectorTerm, minor: int = WORDING) -> Iterator[str]:
             yield f"matchFields[{index}].{error}"
 
 
+@lru_cache(maxsize=4096)
 def node_terms(selector: NodeSelector) -> tuple[NodeTerm, ...]:
     """Parse the terms of a node selector. A node has to satisfy one of them."""
     return tuple(NodeTerm(term) for term in selector.node_selector_terms)

@@ -57,5 +57,5 @@ class Autoscaler(Protocol):
     def may_add_for(self, pod: Pod) -> bool:
         """Return False only if no node that the autoscaler could add would take the pod.
 
-        The result does not depend on the cluster's pods, and False also holds with more nodes.
+        The result depends on no other pod and on no budget, and False also holds with more nodes.
         """

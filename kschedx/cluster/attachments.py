@@ -17,7 +17,13 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.published import published
 from kschedx.api.record import Record
-from kschedx.api.storage import SHARED_MODES, CSIDriver, PersistentVolume, VolumeAttachment
+from kschedx.api.storage import (
+    SHARED_MODES,
+    CSIDriver,
+    PersistentVolume,
+    PersistentVolumeClaim,
+    VolumeAttachment,
+)
 from kschedx.api.words import MAX_NAMES_LISTED, agree, join_names
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.views import ClusterView
@@ -25,6 +31,8 @@ from kschedx.snapshot.snapshot import Snapshot
 
 UNKNOWN_DRIVER: Final = "kschedx.io/unknown-driver"
 """The annotation of a simulated volume whose provisioner may or may not be a CSI driver."""
+ATTACHMENT_KINDS: Final = (PersistentVolumeClaim, PersistentVolume, CSIDriver, VolumeAttachment)
+"""The kinds that `find_attachments` reads."""
 
 
 class Disk(Record):

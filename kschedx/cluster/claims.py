@@ -42,10 +42,10 @@ def volume_of(claim: str, snapshot: Snapshot) -> PersistentVolume | None:
 def bound_volumes(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, PersistentVolume]]:
     """Yield (claim as "namespace/name", PersistentVolume) for each bound claim of the pod."""
     for volume in pod.spec.volumes:
-        claim = f"{pod.namespace}/{claim_name(pod, volume)}"
-        bound = volume_of(claim, snapshot)
-        if bound is not None:
-            yield claim, bound
+        if (name := claim_name(pod, volume)) is not None:
+            claim = f"{pod.namespace}/{name}"
+            if (bound := volume_of(claim, snapshot)) is not None:
+                yield claim, bound
 
 
 def made_for(claim: Object, pod: Pod) -> bool:

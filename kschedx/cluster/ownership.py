@@ -8,10 +8,11 @@ Differences: a controller is recognized by its group, kind and name, its uid is 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
-from typing import Final, NamedTuple
+from typing import Final, Generic, NamedTuple, TypeVar
 
+from kschedx.api.caching import cached_for_last
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
@@ -27,6 +28,8 @@ from kschedx.api.workloads.workload import (
 )
 from kschedx.snapshot.kinds import BY_TYPE, POD_OWNERS, ROLLED_OUT, WORKLOADS, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
+
+T = TypeVar("T", bound=Object)
 
 _TEMPLATED: Final = {kind.kind_name: kind for kind in WORKLOADS if issubclass(kind, Templated)}
 _POD_OWNERS: Final = {kind.kind_name: kind for kind in POD_OWNERS}
@@ -119,13 +122,53 @@ def is_one_per_node(pod: Pod) -> bool:
     return owner is not None and owner.kind in ONE_PER_NODE
 
 
+def _controller_of(item: Object) -> Owner | None:
+    return owner_of(item.metadata)
+
+
+class _OwnerIndex(Generic[T]):
+    """The objects of one kind by namespace and owner. A namespace is indexed on first use."""
+
+    def __init__(self, items: Mapping[str, T]) -> None:
+        self._by_namespace: dict[str, list[T]] = defaultdict(list)
+        for item in items.values():
+            self._by_namespace[item.metadata.namespace].append(item)
+        self._places: dict[object, dict[Owner | None, list[int]]] = {}
+
+    def in_namespace(self, namespace: str) -> Sequence[T]:
+        return self._by_namespace.get(namespace, ())
+
+    def places_of(
+        self, owner: Owner, find_owner: Callable[[T], Owner | None] = _controller_of
+    ) -> Sequence[int]:
+        """Return where the owner's objects are among those of its namespace."""
+        key = owner.namespace, find_owner
+        if key not in self._places:
+            places = defaultdict[Owner | None, list[int]](list)
+            for place, item in enumerate(self.in_namespace(owner.namespace)):
+                places[find_owner(item)].append(place)
+            self._places[key] = places
+        return self._places[key].get(owner, ())
+
+
+@cached_for_last
+def _pod_index(pods: Mapping[str, Pod]) -> _OwnerIndex[Pod]:
+    return _OwnerIndex(pods)
+
+
+@cached_for_last
+def _replica_set_index(sets: Mapping[str, ReplicaSet]) -> _OwnerIndex[ReplicaSet]:
+    return _OwnerIndex(sets)
+
+
 def replica_sets_of(snapshot: Snapshot, workload: Workload) -> tuple[ReplicaSet, ...]:
     """Return the ReplicaSets that the workload controls, in the snapshot's order."""
     if not workload.uses_replica_sets:
         return ()
     owner = Owner.of(workload)
-    sets = snapshot.all(ReplicaSet).values()
-    return tuple(item for item in sets if owner_of(item.metadata) == owner)
+    index = _replica_set_index(snapshot.all(ReplicaSet))
+    sets = index.in_namespace(owner.namespace)
+    return tuple(sets[place] for place in index.places_of(owner))
 
 
 def revision_label_of(pod: Pod) -> str:
@@ -149,18 +192,22 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
     ReplicaSet's name starts with the Deployment's name.
     """
     owner = Owner.of(workload)
-    pods = snapshot.all(Pod).values()
+    index = _pod_index(snapshot.all(Pod))
+    pods = index.in_namespace(owner.namespace)
     if workload.name_label:
         named = (pod for pod in pods if pod.labels.get(workload.name_label) == workload.name)
-        return tuple(p for p in named if p.namespace == owner.namespace and p.metadata.controller)
+        return tuple(pod for pod in named if pod.metadata.controller)
     if not workload.uses_replica_sets:
-        return tuple(pod for pod in pods if owner_of(pod.metadata) == owner)
-    sets = {Owner.of(item) for item in replica_sets_of(snapshot, workload)}
+        return tuple(pods[place] for place in index.places_of(owner))
+    sets = [Owner.of(item) for item in replica_sets_of(snapshot, workload)]
+    places = {place for each in sets for place in index.places_of(each)}
+    places.update(index.places_of(owner, _owner_by_hash))
+    return tuple(pods[place] for place in sorted(places))
 
-    def belongs_to_workload(pod: Pod) -> bool:
-        return owner_of(pod.metadata) in sets or _owner_by_hash(pod) == owner
 
-    return tuple(pod for pod in pods if belongs_to_workload(pod))
+def pods_in_namespace(snapshot: Snapshot, namespace: str) -> Sequence[Pod]:
+    """Return the namespace's pods, including finished ones, in the snapshot's order."""
+    return _pod_index(snapshot.all(Pod)).in_namespace(namespace)
 
 
 def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:

@@ -5,7 +5,14 @@ from typing import Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property
-from kschedx.cluster.accounting import Accounting, Amounts, counted_requests, nonzero_requests
+from kschedx.cluster.accounting import (
+    Accounting,
+    Amounts,
+    counted_requests,
+    in_units,
+    nonzero_requests,
+    pod_limits,
+)
 from kschedx.cluster.affinity import NO_TERMS, AffinityTerms, affinity_terms
 from kschedx.cluster.host_ports import HostPort, host_ports_of
 
@@ -51,6 +58,10 @@ class PodView(Record, dict=True, eq=False):
         Amounts that the pod's status reports during a resize are ignored.
         """
         return counted_requests(self.pod, self.accounting, use_status=False)
+
+    @cached_property
+    def limits(self) -> Amounts:
+        return in_units(pod_limits(self.pod, self.accounting))
 
     @cached_property
     def nonzero(self) -> tuple[int, int]:

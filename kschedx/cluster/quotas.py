@@ -31,11 +31,10 @@ from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.accounting import (
     Accounting,
-    in_units,
-    pod_limits,
     supported_at_pod_level,
 )
 from kschedx.cluster.claims import class_of, storage_bytes
+from kschedx.cluster.ownership import pods_in_namespace
 from kschedx.cluster.pod_creation import CreationRefusal, containers_of, next_pod_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.admission.admit import Admission
@@ -113,8 +112,8 @@ def next_quota_refusals(
         )
     others = (
         PodView.of(other, accounting)
-        for other in snapshot.all(Pod).values()
-        if other.namespace == item.namespace and not other.terminal
+        for other in pods_in_namespace(snapshot, item.namespace)
+        if not other.terminal
     )
     pod = PodView.of(next_pod_of(item, admission), accounting)
     yield from quota_refusals(pod, snapshot.all(ResourceQuota).values(), others, by_status=True)
@@ -213,8 +212,7 @@ def quota_use(pod: PodView, resource: str) -> int:
     if resource in (PODS, "count/pods"):
         return 1
     if resource.startswith("limits."):
-        limits = in_units(pod_limits(pod.pod, pod.accounting))
-        return limits.get(resource.removeprefix("limits."), 0)
+        return pod.limits.get(resource.removeprefix("limits."), 0)
     return pod.requests.get(resource.removeprefix("requests."), 0)
 
 
@@ -236,6 +234,8 @@ def _must_be_set(resource: str, pod: PodView) -> bool:
 
 
 def _covers(quota: ResourceQuota, pod: Pod) -> bool:
+    if not quota.spec.scopes and quota.spec.scope_selector is None:
+        return True
     scopes = [ScopedResourceSelectorRequirement(scope, "Exists") for scope in quota.spec.scopes]
     if quota.spec.scope_selector is not None:
         scopes += quota.spec.scope_selector.match_expressions

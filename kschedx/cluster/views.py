@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from itertools import chain
 from operator import is_
 from typing import Any, Final, TypeVar
 
@@ -120,6 +121,19 @@ class ClusterView:
         result: T = self._node_cache[compute, key]
         return result
 
+    def cached_for_namespace(
+        self, compute: Callable[[ClusterView, str, K], T], namespace: str, key: K
+    ) -> T:
+        """Return `compute(self, namespace, key)`, which must read only its pods on nodes.
+
+        Views that are made from this one by changing other pods share the result.
+        """
+        pods = self._by_namespace.get(namespace)
+        known: tuple[object, T] | None = self._node_cache.get((compute, namespace, key))
+        if known is None or known[0] is not pods:
+            known = self._node_cache[compute, namespace, key] = pods, compute(self, namespace, key)
+        return known[1]
+
     def cached_for_pods(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
         """Return `compute(self, key)`, which may read anything. Only this view has the result."""
         if (compute, key) not in self._pod_cache:
@@ -219,11 +233,11 @@ class ClusterView:
         """
         if key in self.waiting:
             return self.waiting[key]
-        for pods in self.pods_in_namespace(key.partition("/")[0]).values():
-            for pod in pods:
-                if pod.key == key:
-                    return pod
-        lost = self.snapshot.get(Pod, key)
+        by_node, lost = self.pods_in_namespace(key.partition("/")[0]), self.snapshot.get(Pod, key)
+        likely = by_node.get(lost.spec.node_name, ()) if lost is not None else ()
+        for pod in chain(likely, chain.from_iterable(by_node.values())):
+            if pod.key == key:
+                return pod
         if lost is None or lost.terminal:
             return None
         if not lost.spec.node_name or lost.spec.node_name in self.snapshot.all(Node):
@@ -259,11 +273,10 @@ class ClusterView:
             else:
                 changed[name] = view
             pods = view.pods if view is not None else ()
-            before = old.pods if old is not None else ()
-            for namespace in {pod.namespace for pod in (*before, *pods)}:
+            for namespace in _changed_namespaces(old.pods if old is not None else (), pods):
                 if namespace not in touched:
                     touched[namespace] = dict(by_namespace.get(namespace, {}))
-                mine = tuple(pod for pod in pods if pod.namespace == namespace)
+                mine = tuple([pod for pod in pods if pod.namespace == namespace])
                 if mine:
                     touched[namespace][name] = mine
                 else:
@@ -487,6 +500,14 @@ anti-affinity.
 """
 _NODE_CACHES: Final = (*_AFFINITY_CACHES, "_node_cache")
 """Names of the cached properties that stay valid as long as no node or pod on a node changes."""
+
+
+def _changed_namespaces(before: Sequence[PodView], after: Sequence[PodView]) -> set[str]:
+    """Return the namespaces whose pods on a node differ, or are in another order."""
+    both = set(before).intersection(after)
+    if [pod for pod in before if pod in both] != [pod for pod in after if pod in both]:
+        both.clear()
+    return {pod.namespace for pod in (*before, *after) if pod not in both}
 
 
 def _repelling(node: NodeView | None) -> frozenset[AffinityTerms]:

@@ -6,7 +6,7 @@ does not keep the other plugins from running.
 """
 
 import enum
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
 from kschedx.api.record import Record
@@ -126,6 +126,10 @@ class FilterPlugin(Plugin):
         """
         raise NotImplementedError
 
+    def state_key(self, state: Any) -> Hashable:
+        """Return a key for a state from `prepare`. States with equal keys filter alike."""
+        return object()
+
     def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
         """Return groups of nodes for which `filter` and `add_details` give the same result.
 
@@ -152,6 +156,9 @@ class FilterPlugin(Plugin):
 
 class NodeFilter(FilterPlugin):
     """A filter plugin that reads only the pod's spec and the node being filtered."""
+
+    def state_key(self, state: Hashable) -> Hashable:
+        return state
 
     def reads(self, pod: PodView) -> Reads:
         return Reads.SPEC

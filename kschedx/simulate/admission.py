@@ -102,9 +102,5 @@ class SimulatedAdmission:
         quotas = self._snapshot.all(ResourceQuota)
         if not quotas:
             return None
-        others = [
-            live.view
-            for live in self._store.pods.values()
-            if live.pod.namespace == pod.namespace and not live.terminal
-        ]
+        others = (live.view for live in self._store.pods_in(pod.namespace) if not live.terminal)
         return next(quota_refusals(pod, quotas.values(), others), None)

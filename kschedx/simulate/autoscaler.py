@@ -6,11 +6,13 @@ to start. A broken autoscaler adds none. Nodes are never removed.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
-from functools import partial
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from functools import cache, partial
 from typing import Final
 
+from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
+from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.cluster.clock import Seconds
@@ -25,7 +27,6 @@ from kschedx.simulate.control_plane import Autoscaling
 from kschedx.simulate.events import AUTOSCALER
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
-from kschedx.snapshot.snapshot import Snapshot
 
 SCAN_SECONDS: Final = 10
 MAX_NODES_FOR_ONE_POD: Final = 3
@@ -43,6 +44,15 @@ def cluster_now(world: World) -> ClusterView:
     return world.cluster.with_snapshot(snapshot)
 
 
+_Model = Callable[[], Autoscaler | None]
+
+
+def _model_now(world: World) -> _Model:
+    """Return a function that creates the autoscaler's model for the present cluster, once."""
+    autoscaling = world.autoscaling
+    return cache(lambda: None if autoscaling is None else autoscaling.of(cluster_now(world)))
+
+
 def why_no_node(world: World, pods: Iterable[LivePod]) -> str:
     """Return why the autoscaler adds no node for the first pending pod in `pods`.
 
@@ -58,18 +68,18 @@ def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
     """Mark a pending pod as "not checked" if the autoscaler's decision for it is unknown."""
     if world.autoscaling is None:
         return
-    by_owner: dict[object, str] = {}
+    by_owner, model = dict[object, str](), _model_now(world)
     for live in pods:
         if not live.node and not live.terminal and live.key not in world.not_checked:
             key = (live.owner, live.revision) if live.owner is not None else live.key
             if key not in by_owner:
-                by_owner[key] = why_scale_up_is_unknown(world, live.view)
+                by_owner[key] = why_scale_up_is_unknown(world, live.view, model)
             if by_owner[key]:
                 world.not_checked[live.key] = by_owner[key]
                 world.unknown_scale_ups.add(live.key)
 
 
-def why_scale_up_is_unknown(world: World, pod: PodView) -> str:
+def why_scale_up_is_unknown(world: World, pod: PodView, model: _Model | None = None) -> str:
     """Return why it is unknown whether the autoscaler adds a node for the pod.
 
     The result is empty if that is known, or if the pod needs no new node.
@@ -80,20 +90,21 @@ def why_scale_up_is_unknown(world: World, pod: PodView) -> str:
     attempt = scheduler.attempt(pod, world.cluster, every_rule=False, dry_runs=False)
     if attempt.winners or attempt.prefilter is not None or attempt.error:
         return ""
-    answer = scale_up(world, pod.pod)
+    answer = scale_up(world, pod.pod, model)
     if answer is None or not answer.undecided:
         return ""
     return f"it fits no node, and {answer.headline}"
 
 
-def scale_up(world: World, pod: Pod) -> ScaleUp | None:
+def scale_up(world: World, pod: Pod, model: _Model | None = None) -> ScaleUp | None:
     """Return the autoscaler's decision for a pod that fits no node.
 
-    Returns None if the cluster has no autoscaler.
+    Returns None if the cluster has no autoscaler. Questions about one moment can share a `model`.
     """
-    if world.autoscaling is None:
+    autoscaler = (model or _model_now(world))()
+    if autoscaler is None:
         return None
-    answer = world.autoscaling.of(cluster_now(world)).answer(pod, with_fixes=False)
+    answer = autoscaler.answer(pod, with_fixes=False)
     if answer.adds is False or answer.trouble:
         return answer
     failure = world.actors.failure(Need(NeedKind.NODE, answer.autoscaler), pod)
@@ -103,9 +114,9 @@ def scale_up(world: World, pod: Pod) -> ScaleUp | None:
 
 
 class _Chances(Record):
-    """Whether pods may get a new node, while the nodes and claims are those of `snapshot`."""
+    """Whether pods may get a new node, while the nodes and claims are those in `objects`."""
 
-    snapshot: Snapshot
+    objects: Mapping[type[Object], Mapping[str, Object]]
     model: Autoscaler
     by_pod: dict[str, tuple[Pod, bool]]
 
@@ -187,8 +198,10 @@ class AutoscalerLoop:
         Most clusters have such a pod, and every scan would plan for it in vain.
         """
         cluster = self._world.cluster
-        if self._chances is None or self._chances.snapshot is not cluster.snapshot:
-            self._chances = _Chances(cluster.snapshot, self._autoscaling.of(cluster), {})
+        objects = dict(cluster.snapshot.objects)
+        objects.pop(PodDisruptionBudget, None)  # their status changes with the pods
+        if self._chances is None or self._chances.objects != objects:
+            self._chances = _Chances(objects, self._autoscaling.of(cluster), {})
         known = self._chances.by_pod.get(pod.key)
         if known is None or known[0] is not pod:
             known = self._chances.by_pod[pod.key] = pod, self._chances.model.may_add_for(pod)
@@ -198,12 +211,13 @@ class AutoscalerLoop:
         """Yield the pods, except those whose node must come from a broken autoscaler."""
         world, failures = self._world, dict[object, Failure | None]()
         needs = {name: Need(NeedKind.NODE, name) for name in (KARPENTER, CLUSTER_AUTOSCALER)}
+        model = _model_now(world)
         for live in pods:
             key = (live.owner, live.revision) if live.owner is not None else live.key
             if key not in failures:
                 may_fail = map(world.actors.may_fail, needs.values())
                 is_asked = self._may_add_for(live.pod) and any(may_fail)
-                answer = scale_up(world, live.pod) if is_asked else None
+                answer = scale_up(world, live.pod, model) if is_asked else None
                 need = needs.get(answer.autoscaler) if answer and answer.node else None
                 failures[key] = world.actors.failure(need, live.pod) if need else None
             failure = failures.get(key)

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import Final
 
+from kschedx.api.meta import Object
 from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, cached_property, replace
-from kschedx.cluster.attachments import Attached, find_attachments
+from kschedx.cluster.attachments import ATTACHMENT_KINDS, Attached, find_attachments
 from kschedx.cluster.budgets import BudgetIndex
+from kschedx.cluster.claims import claim_name
 from kschedx.cluster.clock import Calendar, Seconds, timestamps_of
 from kschedx.cluster.ownership import Owner, labelled_owner, labelled_owners, owner_of
 from kschedx.cluster.placement import untolerated_taints
@@ -136,7 +138,21 @@ class InitialState(Record, dict=True):
         live_pods = _live_pods(changed, cluster, self.calendar, dead)
         store = _add_workloads(self.store.with_pods(live_pods, keys - changed.keys()), snapshot)
         serial = max(self.last_serial, _last_serial(changed.values()))
-        return replace(self, snapshot=snapshot, cluster=cluster, store=store, last_serial=serial)
+        new = replace(self, snapshot=snapshot, cluster=cluster, store=store, last_serial=serial)
+        self._share_indexes(new, [*changed.values(), *filter(None, map(before.all(Pod).get, keys))])
+        return new
+
+    def _share_indexes(self, new: InitialState, changed: Sequence[Pod]) -> None:
+        """Give `new` the indexes that neither its `changed` pods nor its other objects affect."""
+
+        def has_same(*kinds: type[Object]) -> bool:
+            return all(self.snapshot.all(kind) == new.snapshot.all(kind) for kind in kinds)
+
+        if has_same(PodDisruptionBudget) and not any(map(self.budgets.of, changed)):
+            new.__dict__["budgets"] = self.budgets
+        has_claims = any(claim_name(pod, volume) for pod in changed for volume in pod.spec.volumes)
+        if has_same(*ATTACHMENT_KINDS) and not has_claims:
+            new.__dict__["attached"] = self.attached
 
 
 def _add_workloads(store: ObjectStore, snapshot: Snapshot) -> ObjectStore:

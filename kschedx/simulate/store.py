@@ -19,7 +19,9 @@ class ObjectStore:
 
     def __init__(self, pods: dict[str, LivePod]) -> None:
         owned: dict[Owner, dict[str, None]] = {}
+        by_namespace: dict[str, dict[str, None]] = {}
         for key, live in pods.items():
+            by_namespace.setdefault(live.view.namespace, {})[key] = None
             if live.owner is not None:
                 owned.setdefault(live.owner, {})[key] = None
         self.pods = pods
@@ -28,6 +30,8 @@ class ObjectStore:
 
         Copies of the store share the inner mappings. So never modify an inner mapping; replace it.
         """
+        self._by_namespace: dict[str, Mapping[str, None]] = dict(by_namespace)
+        """The keys of each namespace's pods. The inner mappings are shared like those above."""
         self.workloads: dict[Owner, Workload] = {}
         self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
         self._operators: dict[Owner, Owner] = {}
@@ -38,6 +42,7 @@ class ObjectStore:
         other = copy.copy(self)
         other.pods = dict(self.pods)
         other.owned = dict(self.owned)
+        other._by_namespace = dict(self._by_namespace)
         other.workloads = dict(self.workloads)
         other._replica_sets = dict(self._replica_sets)
         other._operators = dict(self._operators)
@@ -48,6 +53,7 @@ class ObjectStore:
         """Return a store without workloads, in which these pods are added, replaced or removed."""
         other = ObjectStore({})
         other.pods, other.owned = dict(self.pods), dict(self.owned)
+        other._by_namespace = dict(self._by_namespace)
         for key in removed:
             other.remove_pod(other.pods[key])
         for key, live in changed.items():
@@ -59,10 +65,20 @@ class ObjectStore:
     def add_pod(self, live: LivePod) -> None:
         if live.owner is not None:
             self.owned[live.owner] = {**self.owned.get(live.owner, {}), live.key: None}
+        if live.key not in self.pods:
+            namespace = live.view.namespace
+            self._by_namespace[namespace] = {
+                **self._by_namespace.get(namespace, {}),
+                live.key: None,
+            }
         self.pods[live.key] = live
 
     def remove_pod(self, live: LivePod) -> None:
         del self.pods[live.key]
+        self._by_namespace[live.view.namespace] = others = dict(
+            self._by_namespace[live.view.namespace]
+        )
+        del others[live.key]
         if live.owner is not None:
             self.owned[live.owner] = remaining = dict(self.owned[live.owner])
             remaining.pop(live.key, None)
@@ -130,6 +146,9 @@ class ObjectStore:
         """Return the pod's topmost workload: a Deployment rather than its ReplicaSet."""
         return None if live.owner is None else self.top_owner(live.owner)
 
+    def pods_in(self, namespace: str) -> list[LivePod]:
+        return [self.pods[key] for key in self._by_namespace.get(namespace, ())]
+
     def pods_of(self, owner: Owner) -> list[LivePod]:
         return [self.pods[key] for key in sorted(self.owned.get(owner, ()))]
 
@@ -159,8 +178,8 @@ class ObjectStore:
         Pods that have ended do not count. While a pod uses the claim, the pvc-protection finalizer
         delays the claim's deletion.
         """
-        for live in self.pods.values():
-            if live.pod.namespace == claim.namespace and not live.terminal:
+        for live in self.pods_in(claim.namespace):
+            if not live.terminal:
                 for volume in live.pod.spec.volumes:
                     if claim_name(live.pod, volume) == claim.name:
                         return live.key

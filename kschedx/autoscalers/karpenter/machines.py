@@ -242,6 +242,7 @@ class InstanceTypeFilter:
             machine for machine in machines if any(each.reservation for each in machine.offerings)
         ]
         self.sold_to = cache(self._sold_to)
+        self._by_label = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._group_by_label)
         self._meeting = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_meeting)
         self._matching = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_matching)
 
@@ -250,8 +251,21 @@ class InstanceTypeFilter:
         return tuple(machine for machine in self._machines if machine.is_sold_to(node_pool))
 
     def _find_meeting(self, requirement: KarpenterRequirement) -> frozenset[ParsedInstanceType]:
-        wanted = {requirement.key: requirement}
-        return frozenset(m for m in self._machines if are_compatible(m.requirements, wanted))
+        key = requirement.key
+        return frozenset(
+            machine
+            for offered, machines in self._by_label(key).items()
+            if offered is None or are_compatible({key: offered}, {key: requirement})
+            for machine in machines
+        )
+
+    def _group_by_label(
+        self, key: str
+    ) -> Mapping[KarpenterRequirement | None, Sequence[ParsedInstanceType]]:
+        groups: dict[KarpenterRequirement | None, list[ParsedInstanceType]] = {}
+        for machine in self._machines:
+            groups.setdefault(machine.requirements.get(key), []).append(machine)
+        return groups
 
     def _find_matching(
         self, wanted: frozenset[KarpenterRequirement]

@@ -7,8 +7,8 @@ check that cached decisions equal those of KubeScheduler.session.
 from __future__ import annotations
 
 import math
-from collections import Counter, defaultdict
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Hashable, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
@@ -18,33 +18,27 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import Candidate, top_scorers
-from kschedx.engine.causes.cause import UNSCHEDULABLE, Outcome
-from kschedx.engine.decision import Decision, decision_of, sort_by_count
+from kschedx.engine.attempt import top_scorers
+from kschedx.engine.causes.cause import UNSCHEDULABLE
+from kschedx.engine.decision import Decision, decision_of
 from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.scheduler import Decisions, Scheduler
-from kschedx.engine.traces import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
-from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run, ineligible_cause, preempt
+from kschedx.schedulers.kube.preemption import ineligible_cause, preempt
 from kschedx.schedulers.kube.profile import Profile
+from kschedx.schedulers.kube.rejections import (
+    MAX_CACHED_VIEWS,
+    Changes,
+    Nominated,
+    Prepare,
+    Rejections,
+)
 from kschedx.schedulers.kube.scoring import score_nodes
 from kschedx.snapshot.snapshot import Snapshot
 
-Nominated = Mapping[str, Sequence[PodView]]
-"""Nominated pods by node name."""
-_Rejection = tuple[str, frozenset[str], Outcome]
-"""Why a node rejects a pod, as (plugin name, subjects of the causes, filter outcome).
-
-A subject is the short label of a cause, such as "insufficient cpu".
-"""
-_Prepare = Callable[[PodView, ClusterView], Filters]
-_FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
 _SLICE: Final = 32
-_MAX_CACHED_VIEWS: Final = 2048
-"""How many outdated entries a cache keyed by PodView or NodeView may hold before cleanup.
-
-The limit for the whole cache is this number plus the current number of waiting pods or nodes.
-"""
+_MAX_CACHED_RESULTS: Final = 500_000
+"""The limit for the results of leading node filters, of which each kind of pod has one per node."""
 
 
 class _State(Record):
@@ -78,10 +72,6 @@ class _OwnNode(Record):
         return cls(name, nodes.get(name), cluster.nominated.get(name, ()), len(nodes))
 
 
-_Changes = tuple[Sequence[NodeView], Sequence[NodeView]]
-"""The nodes that have changed, as (NodeViews before the change, NodeViews after it)."""
-
-
 class _Differences:
     """A cache of which nodes differ between two lists of nodes.
 
@@ -90,13 +80,13 @@ class _Differences:
 
     def __init__(self) -> None:
         self._new: Sequence[NodeView] = ()
-        self._found: dict[int, tuple[Sequence[NodeView], _Changes]] = {}
+        self._found: dict[int, tuple[Sequence[NodeView], Changes]] = {}
         """The changed nodes, keyed by the id() of the old node list.
 
         Each entry also holds the old list, so that Python cannot reuse its id.
         """
 
-    def between(self, old: Sequence[NodeView], new: Sequence[NodeView]) -> _Changes:
+    def between(self, old: Sequence[NodeView], new: Sequence[NodeView]) -> Changes:
         if self._new is not new:
             self._new, self._found = new, {id(new): (new, ((), ()))}
         known = self._found.get(id(old))
@@ -125,146 +115,6 @@ def _changed_indexes(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[i
     ]
 
 
-class _Rejections:
-    """A cache of each node's filter result for one pod spec.
-
-    It also counts how many nodes reject the pod for each reason. All pods with that spec share the
-    cache.
-    """
-
-    def __init__(self, filters: Filters, cluster: ClusterView, prepare: _Prepare | None) -> None:
-        """`filters` were prepared for `cluster`.
-
-        Raises CycleError if the scheduling cycle fails.
-        """
-        self.filters = filters
-        self._prepare = prepare
-        """Prepares the filters again; set only if their state holds the nodes' pods."""
-        self.dry_runs = _DryRuns()
-        self.nodes: Sequence[NodeView] = ()
-        self.fits: set[str] = set()
-        self.not_checked: set[str] = set()
-        """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
-        self._by_node: dict[str, _Rejection] = {}
-        self._by_view: dict[Hashable, _Rejection] = {}
-        """Cached filter results by NodeView, together with its nominated pods if it has any.
-
-        Other simulations use the same NodeView objects, so they can reuse the results.
-        """
-        self._totals: Counter[_Rejection] = Counter()
-        self._refusal: Decision | None = None
-        # The first time, all nodes are new, and it pays to check those that are alike together.
-        for group in () if filters.nominated else filters.traces(cluster, every=True).alike:
-            nodes = map(cluster.nodes.__getitem__, group.causes)
-            self._by_view.update(dict.fromkeys(nodes, _rejection_in(group.like)))
-
-    def update(
-        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], changes: _Changes
-    ) -> int:
-        """Run the filters again on the nodes that have changed, and return how many have changed.
-
-        Raises CycleError if the scheduling cycle fails.
-        """
-        old, changed = changes
-        before = self.filters.nominated
-        if before or cluster.nominated:
-            self.filters = self.filters.reuse_for(pod, cluster)
-            now = self.filters.nominated
-            names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
-            changed = list(dict.fromkeys([*changed, *filter(None, map(cluster.nodes.get, names))]))
-        self.nodes = nodes
-        for node in old:
-            if node.name not in cluster.nodes:
-                self._forget(node.name)
-        if len(self._by_view) > _MAX_CACHED_VIEWS + len(nodes):
-            self._by_view.clear()
-        nominated, known = self.filters.nominated, self._by_view
-        keys = {n: (n, *nominated[n.name]) if n.name in nominated else n for n in changed}
-        filters = self.filters_for(pod, cluster, (n for n in changed if keys[n] not in known))
-        for node, key in keys.items():
-            rejection = known.get(key)
-            if rejection is None:
-                rejection = known[key] = _rejection_in(filters.trace(node, every=False))
-            if self._by_node.get(node.name) != rejection:
-                self._record(node.name, rejection)
-        return len(changed)
-
-    def filters_for(self, pod: PodView, cluster: ClusterView, nodes: Iterable[NodeView]) -> Filters:
-        if self._prepare is not None and (views := list(nodes)):
-            return self._prepare(pod, cluster.with_only(views))
-        return self.filters
-
-    def _forget(self, name: str) -> None:
-        self._refusal = None
-        self.fits.discard(name)
-        self.not_checked.discard(name)
-        known = self._by_node.pop(name, None)
-        if known is not None:
-            self._totals[known] -= 1
-
-    def _record(self, name: str, rejection: _Rejection) -> None:
-        self._forget(name)
-        if rejection[2] > Outcome.NOT_CHECKED:
-            self._by_node[name] = rejection
-            self._totals[rejection] += 1
-        else:
-            self.fits.add(name)
-            if rejection is not _FITS:
-                self.not_checked.add(name)
-
-    def unschedulable_decision(self) -> Decision:
-        """Return the decision for a pod that fits no node, before preemption."""
-        if self._refusal is None:
-            plugins: set[str] = set()
-            causes: dict[str, int] = {}
-            for (plugin, subjects, _), nodes in self._totals.items():
-                for subject in subjects if nodes else ():
-                    plugins.add(plugin)
-                    causes[subject] = causes.get(subject, 0) + nodes
-            self._refusal = Decision((), frozenset(plugins), sort_by_count(causes), len(self.nodes))
-        return self._refusal
-
-    def outcomes(self) -> dict[str, Outcome]:
-        return {name: known[2] for name, known in self._by_node.items()}
-
-
-def _rejection_in(trace: NodeTrace) -> _Rejection:
-    first = trace.first
-    if first is None:
-        return _FITS
-    return first.plugin, frozenset([cause.subject() for cause in first.causes]), first.outcome
-
-
-class _DryRuns:
-    """A cache of preemption dry runs, which find the pods that a pod would evict on each node."""
-
-    def __init__(self) -> None:
-        self._known: dict[str, tuple[NodeView, Sequence[PodView], _DryRun]] = {}
-        self._budgets: Mapping[str, PodDisruptionBudget] = {}
-        self.count = 0
-        """Number of dry runs computed so far, not counting cache hits."""
-
-    def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
-        if budgets != self._budgets:
-            self._known.clear()
-            self._budgets = budgets
-
-    def make(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
-        """Return the result of `dry_run` for the node, from the cache if it is still valid."""
-        if not self.has(node, filters.nominated):
-            self.count += 1
-            held = filters.nominated.get(node.name, ())
-            self._known[node.name] = node, held, dry_run(filters, node, budgets)
-        return self._known[node.name][2]
-
-    def has(self, node: NodeView, nominated: Nominated) -> bool:
-        known = self._known.get(node.name)
-        return known is not None and known[0] is node and known[1] == nominated.get(node.name, ())
-
-
-_DryRun = Candidate | NodeTrace | None
-
-
 class _Shape:
     """The cache entry for a group of similar pods that all get the same scheduling decision."""
 
@@ -288,7 +138,7 @@ class DecisionCache(Decisions):
     """A cache of kube-scheduler's decisions, shared by all simulations on one snapshot."""
 
     def __init__(
-        self, scheduler: Scheduler, filters: _Prepare, profiles: Mapping[str, Profile]
+        self, scheduler: Scheduler, filters: Prepare, profiles: Mapping[str, Profile]
     ) -> None:
         super().__init__(scheduler)
         self._prepare = filters
@@ -296,7 +146,9 @@ class DecisionCache(Decisions):
         self._unique_labels: dict[str, bool] = {}
         self._shape_of: dict[PodView, _Shape] = {}
         self._shapes: dict[str, _Shape] = defaultdict(_Shape)
-        self._rejections: dict[Hashable, _Rejections | None] = {}
+        self._rejections: dict[Hashable, Rejections | None] = {}
+        self._leading: dict[Hashable, Rejections] = {}
+        """The results of the leading node filters, by their states."""
         self._differences = _Differences()
         self._cluster: ClusterView | None = None
         self._state = _State([], Snapshot(), {}, frozenset(), math.inf)
@@ -309,7 +161,7 @@ class DecisionCache(Decisions):
             self._set_cluster(cluster)
         shape = self._shape_of.get(pod)
         if shape is None:
-            if len(self._shape_of) > _MAX_CACHED_VIEWS + len(cluster.waiting):
+            if len(self._shape_of) > MAX_CACHED_VIEWS + len(cluster.waiting):
                 self._shape_of.clear()
             shape = self._shape_of[pod] = self._shapes[self.scheduler.equivalence_key(pod)]
         old, new = shape.state, self._state
@@ -365,7 +217,8 @@ class DecisionCache(Decisions):
         # A nominated pod loses its node if preemption finds nobody to evict.
         dry_runs = pod.is_nominated or self._state.lowest_priority < pod.priority
         before = self.node_evaluations
-        rejections = self._update_rejections(pod, cluster, shape)
+        cached = self._update_rejections(pod, cluster, shape)
+        rejections = cached or self._rejections_beyond_node(pod, cluster)
         decision = None
         if rejections is not None and not rejections.fits:
             decision = (
@@ -375,7 +228,7 @@ class DecisionCache(Decisions):
             )
         elif rejections is not None and not rejections.not_checked:
             decision = self._place(pod, cluster, rejections)
-        if pod.has_affinity:
+        if pod.has_affinity or cached is None:
             # The limits on work stand for time, and affinity is scored on the whole cluster.
             self.node_evaluations = before + len(cluster.nodes)
         elif decision is None:
@@ -404,7 +257,7 @@ class DecisionCache(Decisions):
 
     def _update_rejections(
         self, pod: PodView, cluster: ClusterView, shape: _Shape
-    ) -> _Rejections | None:
+    ) -> Rejections | None:
         """Update and return the cached filter results for a pod spec.
 
         Returns None if the results cannot be cached. Caching requires that a node's result depends
@@ -418,11 +271,11 @@ class DecisionCache(Decisions):
         try:
             if spec not in self._rejections:
                 filters = self._prepare(pod, cluster)
-                more = filters.rejection or filters.narrowed_to is not None or filters.not_checked
+                more = not _looks_at_each_node(filters)
                 named = any(p.reads(pod) is not Reads.SPEC for p in filters.profile.filter)
                 again = self._prepare if keys else None
                 self._rejections[spec] = (
-                    None if more or named else _Rejections(filters, cluster, again)
+                    None if more or named else Rejections(filters, cluster, again)
                 )
             known, nodes = self._rejections[spec], self._state.nodes
             if known is not None:
@@ -432,7 +285,31 @@ class DecisionCache(Decisions):
             known = self._rejections[spec] = None
         return known
 
-    def _preempt(self, pod: PodView, cluster: ClusterView, rejections: _Rejections) -> Decision:
+    def _rejections_beyond_node(self, pod: PodView, cluster: ClusterView) -> Rejections | None:
+        """Return the filter results for a pod whose filters also read other nodes, or claims.
+
+        Most nodes reject it earlier, for their taints, labels or room, and that part is cached.
+        Returns None if the pod needs a full scheduling cycle.
+        """
+        if is_one_per_node(pod.pod) or self.scheduler.hold_verdict(pod, cluster) is not None:
+            return None
+        try:
+            filters = self._prepare(pod, cluster)
+            if not _looks_at_each_node(filters) or filters.devices is not None:
+                return None
+            leading, nodes = filters.leading_node_filters(), self._state.nodes
+            key = leading.key()
+            known = self._leading.get(key)
+            if known is None:
+                if len(self._leading) * len(nodes) > _MAX_CACHED_RESULTS:
+                    self._leading.clear()
+                known = self._leading[key] = Rejections(leading, cluster, None)
+            known.update(pod, cluster, nodes, self._differences.between(known.nodes, nodes))
+            return known.completed_by(filters, cluster)
+        except CycleError:
+            return None
+
+    def _preempt(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision:
         dry_runs = rejections.dry_runs
         dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget))
         before = dry_runs.count
@@ -453,9 +330,7 @@ class DecisionCache(Decisions):
             unknown_reason=result.error or result.unknown_reason,
         )
 
-    def _place(
-        self, pod: PodView, cluster: ClusterView, rejections: _Rejections
-    ) -> Decision | None:
+    def _place(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision | None:
         """Choose a node for the pod from cached filter results, and return the decision.
 
         The pod must fit at least one node. Returns None if the choice needs a full scheduling
@@ -477,6 +352,11 @@ class DecisionCache(Decisions):
         return Decision(
             (nominated,) if nominated in rejections.fits else winners, node_count=len(cluster.nodes)
         )
+
+
+def _looks_at_each_node(filters: Filters) -> bool:
+    """Return whether the PreFilter plugins have left every node to the filters."""
+    return not filters.rejection and filters.narrowed_to is None and not filters.not_checked
 
 
 def _selecting(pod: PodView, cluster: ClusterView) -> Hashable:

@@ -7,7 +7,9 @@ scheduler checks no node, and so does not show which nodes would reject the pod 
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+import copy
+from collections.abc import Collection, Hashable, Iterable
+from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
 from kschedx.api.record import replace
@@ -17,7 +19,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
 from kschedx.engine.causes.placement import NodesNotSatisfying
-from kschedx.engine.plugin import SKIP, CycleError, FilterPlugin, Prepared
+from kschedx.engine.plugin import SKIP, CycleError, FilterPlugin, NodeFilter, Prepared
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.engine.traces import Verdict
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, Profile
@@ -107,6 +109,19 @@ class Filters(PluginRules):
                 if not self.narrowed_to:
                     return Verdict("", (NodesNotSatisfying(self.narrowed_by, simultaneously=True),))
         return rejection
+
+    def key(self) -> Hashable:
+        """Return a key that is equal for filters with the same results, but for nominated pods."""
+        pairs = zip(self.plugins, self.states, strict=True)
+        states = tuple([(plugin.name, plugin.state_key(state)) for plugin, state in pairs])
+        return self.pod.pod.spec.scheduler_name, self.pod.priority, states
+
+    def leading_node_filters(self) -> Filters:
+        """Return only the first filters, up to one that reads more than the pod and the node."""
+        pairs = zip(self.plugins, self.states, strict=True)
+        leading = copy.copy(self)
+        leading._use(takewhile(lambda pair: isinstance(pair[0], NodeFilter), pairs), adjusting=())
+        return leading
 
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:
         # Until 1.36 a gated pod is not nominated; from 1.37 on it is.

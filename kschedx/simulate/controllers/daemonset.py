@@ -75,10 +75,10 @@ class _State(enum.Enum):
 
 
 class _IncrementalSync:
-    """Syncs one DaemonSet, examining only the nodes whose pods have changed.
+    """Syncs one DaemonSet, examining only the nodes that have changed or whose pods have.
 
     This saves time, because a rollout needs several syncs per node. An instance is valid until the
-    DaemonSet, its revisions or the nodes change.
+    DaemonSet or its revisions change.
     """
 
     def __init__(self, world: World, item: DaemonSet, revisions: Revisions) -> None:
@@ -86,7 +86,8 @@ class _IncrementalSync:
         self.item = item
         self.owner = Owner.of(item)
         self.revisions = revisions
-        self.nodes = world.snapshot.all(Node)
+        self._snapshot = world.snapshot
+        """The snapshot whose nodes `should_run` is based on."""
         self.tolerations = all_tolerations(item)
         self.should_run = set(_nodes_for(world, item))
         self.limits = item.limits(len(self.should_run))
@@ -101,8 +102,21 @@ class _IncrementalSync:
             self._reindex_pod(key)
 
     def is_current(self, item: DaemonSet, revisions: Revisions) -> bool:
-        same_nodes = self.nodes is self.world.snapshot.all(Node)
-        return self.item is item and self.revisions == revisions and same_nodes
+        return self.item is item and self.revisions == revisions
+
+    def _follow_nodes(self) -> None:
+        """Take note of the nodes that were added, changed or removed since the last call."""
+        changed = self._snapshot.changed_keys(Node, self.world.snapshot)
+        self._snapshot = self.world.snapshot
+        if not changed:
+            return
+        wanted, nodes = DaemonNodes(self.item), self.world.cluster.nodes
+        self.should_run.difference_update(changed)
+        self.should_run.update(n for n in changed if n in nodes and wanted.include(nodes[n]))
+        self.due.update(changed)
+        before, self.limits = self.limits, self.item.limits(len(self.should_run))
+        if bool(before.max_surge) != bool(self.limits.max_surge):
+            self.due.update(self.should_run, self.on_node)
 
     def _catch_up(self) -> None:
         """Update the index of pods by node from the events since the last call."""
@@ -135,6 +149,7 @@ class _IncrementalSync:
         return (live.revision or self.revisions.current) != self.revisions.update
 
     def run(self) -> None:
+        self._follow_nodes()
         self._catch_up()
         # The rolling step waits until every node has the pods that it should have.
         if not self._manage():
@@ -155,6 +170,8 @@ class _IncrementalSync:
         to_delete: dict[str, str] = {}
         for name in sorted(self.due):
             pods = self.on_node.get(name, [])
+            if len(pods) == 1 and pods[0].active and name in self.should_run:
+                continue  # as on nearly all nodes
             alive = [live for live in pods if not live.terminating]
             if name in self.should_run and not pods:
                 nodes_needing_pod.append(name)
@@ -216,7 +233,10 @@ class _IncrementalSync:
         states = self._states_with_surge if self.limits.max_surge else self._states_without_surge
         for name in due:
             pods = self.on_node.get(name, [])
-            for state in states(name) if pods or name in self.should_run else ():
+            # The states only decide which old pod is next, and no pod becomes old.
+            for state in (
+                states(name) if self.old_pods and (pods or name in self.should_run) else ()
+            ):
                 self.nodes_in[state].add(name)
             if any(live.ready and not self.available(live) for live in pods):
                 self.due.add(name)

@@ -99,8 +99,8 @@ class DisruptionController:
         covered: dict[str, list[LivePod]] = {
             key: [] for key, each in stored.items() if each.namespace == namespace
         }
-        for live in world.store.pods.values():
-            for key in world.budgets.of(live.pod) if live.pod.namespace == namespace else ():
+        for live in world.store.pods_in(namespace):
+            for key in world.budgets.of(live.pod):
                 covered[key].append(live)
         for key, pods in covered.items():
             budget, names = stored[key], {live.key for live in pods}
@@ -131,7 +131,8 @@ class DisruptionController:
 
 def covered_pods(world: World, key: str) -> list[LivePod]:
     """Return the pods that the disruption budget `key` covers now, including finished ones."""
-    return [live for live in world.store.pods.values() if key in world.budgets.of(live.pod)]
+    pods = world.store.pods_in(key.partition("/")[0])
+    return [live for live in pods if key in world.budgets.of(live.pod)]
 
 
 def uncountable_pods(world: World, key: str) -> list[LivePod]:

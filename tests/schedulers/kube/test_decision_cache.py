@@ -1,5 +1,6 @@
 """What kube-scheduler remembers is what it would decide again."""
 
+from collections import Counter
 from random import Random
 from typing import Any
 
@@ -152,6 +153,55 @@ def test_preemption_without_ties_finds_the_same_first_node_with_fewer_dry_runs()
             tried[with_ties] += len(found.candidates) if found else 0
         assert first[0] == first[1], seed
     assert 0 < tried[False] < tried[True]
+
+
+def with_rule(random: Random, name: str, **more: Any) -> Any:
+    """A pod of one of two apps, with one of the rules that read other nodes."""
+    labels, key = {"app": random.choice("ab")}, random.choice(["zone", "host"])
+    term = {"topologyKey": key, "labelSelector": {"matchLabels": {"app": random.choice("ab")}}}
+    when = random.choice(["DoNotSchedule", "DoNotSchedule", "ScheduleAnyway"])
+    spread = {"topologySpreadConstraints": [{**term, "maxSkew": 1, "whenUnsatisfiable": when}]}
+    required = {"requiredDuringSchedulingIgnoredDuringExecution": [term]}
+    side = random.choice(["podAffinity", "podAntiAffinity"])
+    spec = random.choice([spread, spread, spread, {"affinity": {side: required}}, {}])
+    return asking(random.choice("123"), name, labels=labels, spec=spec, **more)
+
+
+def changed_once(random: Random, at: ClusterView, name: str) -> ClusterView:
+    """The cluster after a pod has come, gone or been nominated, or its budget has changed."""
+    host = random.choice(list(at.nodes))
+    spec = {"selector": {"matchLabels": {"app": "a"}}}
+    raw = {"metadata": {"name": "b", "namespace": "default"}, "spec": spec}
+    raw["status"] = {"disruptionsAllowed": random.randrange(2)}
+    changes = [
+        lambda: at.with_objects([with_rule(random, name, node=host, priority=random.randrange(3))]),
+        lambda: at.without_pods([view.key for view in at.nodes[host].pods[:1]]),
+        lambda: at.with_objects(
+            [asking("1", "held", priority=5, status={"nominatedNodeName": host})]
+        ),
+        lambda: at.with_objects([msgspec.convert(raw, PodDisruptionBudget)]),
+    ]
+    return random.choices(changes, [4, 1, 1, 2])[0]()
+
+
+def test_cached_decisions_equal_fresh_ones_for_pods_whose_filters_read_other_nodes() -> None:
+    scheduler, kinds = KubeScheduler(RELEASE), Counter()
+    for seed in range(60):
+        random, memory = Random(seed), scheduler.decisions()
+        at = cluster(
+            *(node(f"n{n}", labels={"zone": f"z{n % 3}", "host": f"n{n}"}) for n in range(5))
+        )
+        pods = [at.view(with_rule(random, f"p{n}", priority=random.randrange(4))) for n in range(3)]
+        for step in range(30):
+            at = changed_once(random, at, f"other-{step}")
+            for view in pods:
+                cached = memory.decide(view, at)
+                fresh = decision_of(scheduler.attempt(view, at, every_rule=False))
+                victims = [d.preemption.candidates if d.preemption else {} for d in (cached, fresh)]
+                assert (essence(cached), victims[0]) == (essence(fresh), victims[1]), (seed, step)
+                kinds[bool(fresh.winners), bool(victims[1])] += 1
+    assert len(kinds) == 3
+    assert min(kinds.values()) > 300
 
 
 @pytest.mark.slow

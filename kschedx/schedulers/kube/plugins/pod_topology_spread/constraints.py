@@ -11,7 +11,7 @@ from typing import Final
 
 from kschedx.api.core import Service
 from kschedx.api.label_syntax import label_key_error
-from kschedx.api.pod import TopologySpreadConstraint
+from kschedx.api.pod import Toleration, TopologySpreadConstraint
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import EVERYTHING, NOTHING, Selector, SelectorError, from_labels, parse
@@ -70,24 +70,30 @@ class SpreadConstraint(Record):
     Before 1.38, it counts no pods.
     """
 
-    def counts(self, node: NodeView, pod: PodView, required: RequiredNodeAffinity) -> bool:
+    def counts(
+        self, node: NodeView, tolerations: Sequence[Toleration], required: RequiredNodeAffinity
+    ) -> bool:
         if self.honors_affinity and not required.matches(node):
             return False
         return not (
             self.honors_taints
             and node.node.spec.taints
-            and untolerated_taints(node.node.spec.taints, pod.pod.spec.tolerations)
+            and untolerated_taints(node.node.spec.taints, tolerations)
         )
 
-    def count_matching(self, namespace: str, cluster: ClusterView) -> dict[str, int]:
+    def count_matching(self, namespace: str, cluster: ClusterView) -> Mapping[str, int]:
         """Count the namespace's pods that match the selector, by the name of their node.
 
         Upstream: countPodsMatchSelector.
         """
         if self.selector.empty and not self.empty_counts_all:
             return {}
-        found = cluster.select(namespace, self.selector)
-        return {name: sum([not pod.terminating for pod in pods]) for name, pods in found.items()}
+        return cluster.cached_for_namespace(_count_selected, namespace, self.selector)
+
+
+def _count_selected(cluster: ClusterView, namespace: str, selector: Selector) -> dict[str, int]:
+    found = cluster.select(namespace, selector)
+    return {name: sum([not pod.terminating for pod in pods]) for name, pods in found.items()}
 
 
 def has_all_keys(node: NodeView, constraints: Iterable[SpreadConstraint]) -> bool:

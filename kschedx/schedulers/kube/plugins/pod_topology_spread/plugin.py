@@ -10,14 +10,14 @@ on a single node, which is enough for its preemption dry runs.
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self
 
 from kschedx.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_args
-from kschedx.api.pod import TopologySpreadConstraint
+from kschedx.api.pod import Toleration, TopologySpreadConstraint
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
-from kschedx.api.selectors import SelectorError
+from kschedx.api.selectors import NOTHING, SelectorError
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME, RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView
@@ -53,13 +53,13 @@ NO_DOMAIN: Final = 2**31 - 1
 class DomainCounts:
     """Immutable counts of matching pods by domain. An updated copy stores only the differences."""
 
-    __slots__ = ("_base", "_changes", "_ranking", "domains", "minimum", "minimum_domain")
+    __slots__ = ("_base", "_changes", "domains", "minimum", "minimum_domain", "ranking")
 
     def __init__(
         self,
         base: Mapping[str, int],
         changes: Mapping[str, int] | None = None,
-        ranking: Sequence[tuple[int, str]] | None = None,
+        ranking: tuple[tuple[int, str], ...] | None = None,
     ) -> None:
         """Create the pod counts per domain, by adding `changes` to the counts in `base`.
 
@@ -69,8 +69,8 @@ class DomainCounts:
         self._base = base
         self._changes: Mapping[str, int] = changes or {}
         if ranking is None:
-            ranking = sorted((count, domain) for domain, count in base.items())
-        self._ranking = ranking
+            ranking = tuple(sorted((count, domain) for domain, count in base.items()))
+        self.ranking = ranking
         self.domains = len(base) + sum(1 for domain in self._changes if domain not in base)
         """The number of domains, including empty ones."""
         least = [(self.count(domain), domain) for domain in self._changes]
@@ -85,7 +85,7 @@ class DomainCounts:
 
     def with_change(self, domain: str, difference: int) -> DomainCounts:
         changes = {**self._changes, domain: self._changes.get(domain, 0) + difference}
-        return DomainCounts(self._base, changes, self._ranking)
+        return DomainCounts(self._base, changes, self.ranking)
 
 
 class SpreadState(Record, dict=True):
@@ -110,23 +110,21 @@ class SpreadState(Record, dict=True):
         The result is indexed by the constraint's `slot`. A node is skipped if it lacks one of the
         topology keys, or if `nodeAffinityPolicy` or `nodeTaintsPolicy` excludes it.
         """
-        counts: list[dict[str, int]] = [{} for _ in {each.slot for each in self.constraints}]
+        tolerations = self.pod.pod.spec.tolerations
+        rules = tuple(replace(each, selector=NOTHING) for each in self.constraints)
+        key = rules, tolerations, self.required
+        counts = [dict.fromkeys(each, 0) for each in cluster.cached_for_nodes(_domains, key)]
         matching = [each.count_matching(self.pod.namespace, cluster) for each in self.constraints]
-        hosts = set[str]().union(*matching)
-        for domains, nodes in cluster.index.by_labels(self.keys).items():
-            if None in domains:
-                continue
-            here: dict[int, tuple[str, int]] = {}
-            for node in nodes:
-                if node.name not in hosts and len(here) == len(counts):
-                    continue  # an earlier node has added these domains already
-                here = {}
-                for constraint, by_node in zip(self.constraints, matching, strict=True):
-                    if constraint.counts(node, self.pod, self.required):
-                        domain = node.labels[constraint.topology_key]
-                        here[constraint.slot] = domain, by_node.get(node.name, 0)
+        for name in set[str]().union(*matching):
+            node = cluster.nodes[name]
+            if has_all_keys(node, self.constraints):
+                here = {
+                    each.slot: (node.labels[each.topology_key], by_node.get(name, 0))
+                    for each, by_node in zip(self.constraints, matching, strict=True)
+                    if each.counts(node, tolerations, self.required)
+                }
                 for slot, (domain, count) in here.items():
-                    counts[slot][domain] = counts[slot].get(domain, 0) + count
+                    counts[slot][domain] += count
         return counts
 
     @property
@@ -150,7 +148,7 @@ class SpreadState(Record, dict=True):
         for constraint in self.constraints:
             matches = constraint.selector.matches
             difference = sum(sign for sign, pod in changes if matches(pod.labels))
-            if difference and constraint.counts(node, self.pod, self.required):
+            if difference and constraint.counts(node, self.pod.pod.spec.tolerations, self.required):
                 domain = node.labels[constraint.topology_key]
                 counts[constraint.slot] = counts[constraint.slot].with_change(domain, difference)
         return self if tuple(counts) == self.counts else replace(self, counts=tuple(counts))
@@ -203,6 +201,21 @@ class SpreadState(Record, dict=True):
         )
 
 
+def _domains(
+    cluster: ClusterView,
+    key: tuple[Sequence[SpreadConstraint], Sequence[Toleration], RequiredNodeAffinity],
+) -> list[list[str]]:
+    """Return the domains that count for a pod's constraints, at each constraint's `slot`."""
+    constraints, tolerations, required = key
+    found: list[list[str]] = [[] for _ in {each.slot for each in constraints}]
+    keys = tuple(each.topology_key for each in constraints)
+    for domains, nodes in cluster.index.by_labels(keys).items():
+        for each, domain in zip(constraints, domains, strict=True) if None not in domains else ():
+            if domain is not None and any(each.counts(n, tolerations, required) for n in nodes):
+                found[each.slot].append(domain)
+    return found
+
+
 class SpreadScores(Record):
     """A pod's ScheduleAnyway spread constraints, with the counts of the matching pods."""
 
@@ -244,7 +257,9 @@ class SpreadScores(Record):
                 if all_keys and not has_all_keys(node, constraints):
                     continue
                 domain = node.labels.get(constraint.topology_key, "")
-                if domain in domains and constraint.counts(node, pod, required):
+                if domain in domains and constraint.counts(
+                    node, pod.pod.spec.tolerations, required
+                ):
                     domains[domain] += count
         return cls(
             constraints,
@@ -311,6 +326,11 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
     def reads_beyond_node(self, pod: PodView, cluster: ClusterView) -> bool:
         return bool(pod.pod.spec.topology_spread_constraints) or self._rejects_by_default
 
+    def topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
+        constraints = pod.pod.spec.topology_spread_constraints or self.defaults
+        is_hard = any(each.when_unsatisfiable == DO_NOT_SCHEDULE for each in constraints)
+        return None if is_hard else frozenset()
+
     @property
     def _rejects_by_default(self) -> bool:
         return any(each.when_unsatisfiable == DO_NOT_SCHEDULE for each in self.defaults)
@@ -347,6 +367,12 @@ class PodTopologySpread(KubePlugin, FilterPlugin, ScorePlugin):
 
     def filter(self, state: SpreadState, node: NodeView) -> Iterable[Cause]:
         return state.problems(node.labels)
+
+    def state_key(self, state: SpreadState) -> Hashable:
+        counts = tuple(each.ranking for each in state.counts)
+        itself = tuple(each.selector.matches(state.pod.labels) for each in state.constraints)
+        pod = state.pod.namespace, state.pod.pod.spec.tolerations, itself
+        return pod, state.required, state.constraints, counts
 
     def alike_nodes(self, state: SpreadState, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
         return cluster.index.by_labels(state.keys).values()

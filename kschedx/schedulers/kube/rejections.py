@@ -1,0 +1,202 @@
+"""The cached filter results and preemption dry runs of one kind of pod, node by node."""
+
+from __future__ import annotations
+
+import copy
+from collections import Counter
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from functools import lru_cache
+from typing import Final
+
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
+from kschedx.engine.attempt import Candidate
+from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.decision import Decision, sort_by_count
+from kschedx.engine.traces import NodeTrace
+from kschedx.schedulers.kube.filtering import Filters
+from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run
+
+Nominated = Mapping[str, Sequence[PodView]]
+"""Nominated pods by node name."""
+_Rejection = tuple[str, frozenset[str], Outcome]
+"""Why a node rejects a pod, as (plugin name, subjects of the causes, filter outcome).
+
+A subject is the short label of a cause, such as "insufficient cpu".
+"""
+Prepare = Callable[[PodView, ClusterView], Filters]
+_FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
+_MAX_CACHED_STATES: Final = 8
+"""For how many states of the other filters, such as counts by zone, dry runs are kept."""
+MAX_CACHED_VIEWS: Final = 2048
+"""How many outdated entries a cache keyed by PodView or NodeView may hold before cleanup.
+
+The limit for the whole cache is this number plus the current number of waiting pods or nodes.
+"""
+Changes = tuple[Sequence[NodeView], Sequence[NodeView]]
+"""The nodes that have changed, as (NodeViews before the change, NodeViews after it)."""
+
+
+class Rejections:
+    """A cache of each node's filter result for one pod spec.
+
+    It also counts how many nodes reject the pod for each reason. All pods with that spec share the
+    cache.
+    """
+
+    def __init__(self, filters: Filters, cluster: ClusterView, prepare: Prepare | None) -> None:
+        """`filters` were prepared for `cluster`.
+
+        Raises CycleError if the scheduling cycle fails.
+        """
+        self.filters = filters
+        self._prepare = prepare
+        """Prepares the filters again; set only if their state holds the nodes' pods."""
+        self.dry_runs = _DryRuns()
+        self._dry_runs_with = lru_cache(_MAX_CACHED_STATES)(lambda key: _DryRuns())
+        self.nodes: Sequence[NodeView] = ()
+        self.fits: set[str] = set()
+        self.not_checked: set[str] = set()
+        """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
+        self._by_node: dict[str, _Rejection] = {}
+        self._by_view: dict[Hashable, _Rejection] = {}
+        """Cached filter results by NodeView, together with its nominated pods if it has any.
+
+        Other simulations use the same NodeView objects, so they can reuse the results.
+        """
+        self._totals: Counter[_Rejection] = Counter()
+        self._refusal: Decision | None = None
+        # The first time, all nodes are new, and it pays to check those that are alike together.
+        for group in () if filters.nominated else filters.traces(cluster, every=True).alike:
+            nodes = map(cluster.nodes.__getitem__, group.causes)
+            self._by_view.update(dict.fromkeys(nodes, _rejection_in(group.like)))
+
+    def update(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], changes: Changes
+    ) -> int:
+        """Run the filters again on the nodes that have changed, and return how many have changed.
+
+        Raises CycleError if the scheduling cycle fails.
+        """
+        old, changed = changes
+        before = self.filters.nominated
+        if before or cluster.nominated:
+            self.filters = self.filters.reuse_for(pod, cluster)
+            now = self.filters.nominated
+            names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
+            changed = list(dict.fromkeys([*changed, *filter(None, map(cluster.nodes.get, names))]))
+        self.nodes = nodes
+        for node in old:
+            if node.name not in cluster.nodes:
+                self._forget(node.name)
+        if len(self._by_view) > MAX_CACHED_VIEWS + len(nodes):
+            self._by_view.clear()
+        nominated, known = self.filters.nominated, self._by_view
+        keys = {n: (n, *nominated[n.name]) if n.name in nominated else n for n in changed}
+        filters = self.filters_for(pod, cluster, (n for n in changed if keys[n] not in known))
+        for node, key in keys.items():
+            rejection = known.get(key)
+            if rejection is None:
+                rejection = known[key] = _rejection_in(filters.trace(node, every=False))
+            if self._by_node.get(node.name) != rejection:
+                self._record(node.name, rejection)
+        return len(changed)
+
+    def completed_by(self, filters: Filters, cluster: ClusterView) -> Rejections:
+        """Return the results of `filters`, which begin with those that are cached here.
+
+        Only the nodes that these have accepted are filtered again. Raises CycleError if that fails.
+        """
+        whole = copy.copy(self)
+        whole.filters, whole.dry_runs = filters, self._dry_runs_with(filters.key())
+        whole.fits, whole.not_checked = set(), set()
+        whole._by_node, whole._totals = dict(self._by_node), self._totals.copy()
+        for name in self.fits:
+            whole._record(name, _rejection_in(filters.trace(cluster.nodes[name], every=False)))
+        return whole
+
+    def filters_for(self, pod: PodView, cluster: ClusterView, nodes: Iterable[NodeView]) -> Filters:
+        if self._prepare is not None and (views := list(nodes)):
+            return self._prepare(pod, cluster.with_only(views))
+        return self.filters
+
+    def _forget(self, name: str) -> None:
+        self._refusal = None
+        self.fits.discard(name)
+        self.not_checked.discard(name)
+        known = self._by_node.pop(name, None)
+        if known is not None:
+            self._totals[known] -= 1
+
+    def _record(self, name: str, rejection: _Rejection) -> None:
+        self._forget(name)
+        if rejection[2] > Outcome.NOT_CHECKED:
+            self._by_node[name] = rejection
+            self._totals[rejection] += 1
+        else:
+            self.fits.add(name)
+            if rejection is not _FITS:
+                self.not_checked.add(name)
+
+    def unschedulable_decision(self) -> Decision:
+        """Return the decision for a pod that fits no node, before preemption."""
+        if self._refusal is None:
+            plugins: set[str] = set()
+            causes: dict[str, int] = {}
+            for (plugin, subjects, _), nodes in self._totals.items():
+                for subject in subjects if nodes else ():
+                    plugins.add(plugin)
+                    causes[subject] = causes.get(subject, 0) + nodes
+            self._refusal = Decision((), frozenset(plugins), sort_by_count(causes), len(self.nodes))
+        return self._refusal
+
+    def outcomes(self) -> dict[str, Outcome]:
+        return {name: known[2] for name, known in self._by_node.items()}
+
+
+def _rejection_in(trace: NodeTrace) -> _Rejection:
+    first = trace.first
+    if first is None:
+        return _FITS
+    return first.plugin, frozenset([cause.subject() for cause in first.causes]), first.outcome
+
+
+class _DryRuns:
+    """A cache of preemption dry runs, which find the pods that a pod would evict on each node."""
+
+    def __init__(self) -> None:
+        self._known: dict[str, tuple[NodeView, Sequence[PodView], _DryRun]] = {}
+        self._budgets: Mapping[str, PodDisruptionBudget] = {}
+        self.count = 0
+        """Number of dry runs computed so far, not counting cache hits."""
+
+    def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
+        """Forget the candidates whose pods may be covered by a budget that has changed."""
+        before, self._budgets = self._budgets, budgets
+        if before == budgets:
+            return
+        changed = (key for key in {*before, *budgets} if before.get(key) is not budgets.get(key))
+        namespaces = {key.partition("/")[0] for key in changed}
+        self._known = {
+            name: (node, held, result)
+            for name, (node, held, result) in self._known.items()
+            if not isinstance(result, Candidate)
+            or namespaces.isdisjoint([pod.namespace for pod in (*result.victims, *result.spared)])
+        }
+
+    def make(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
+        """Return the result of `dry_run` for the node, from the cache if it is still valid."""
+        if not self.has(node, filters.nominated):
+            self.count += 1
+            held = filters.nominated.get(node.name, ())
+            self._known[node.name] = node, held, dry_run(filters, node, budgets)
+        return self._known[node.name][2]
+
+    def has(self, node: NodeView, nominated: Nominated) -> bool:
+        known = self._known.get(node.name)
+        return known is not None and known[0] is node and known[1] == nominated.get(node.name, ())
+
+
+_DryRun = Candidate | NodeTrace | None
