@@ -56,9 +56,16 @@ rules:
   - apiGroups: [""]
     resources: [serviceaccounts]
     verbs: [list]
-  # Optional. Without it, a drain cannot name the webhooks that may refuse its evictions.
+  # Optional. Without it, answers cannot name the webhooks that may refuse evictions or change pods.
   - apiGroups: [admissionregistration.k8s.io]
-    resources: [validatingwebhookconfigurations]
+    resources:
+      - mutatingadmissionpolicies
+      - mutatingwebhookconfigurations
+      - validatingwebhookconfigurations
+    verbs: [list]
+  # Optional. Without it, new pods get the requests of their workload's newest pod.
+  - apiGroups: [autoscaling.k8s.io]
+    resources: [verticalpodautoscalers]
     verbs: [list]
   - apiGroups: [autoscaling]
     resources: [horizontalpodautoscalers]

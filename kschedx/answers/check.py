@@ -14,6 +14,7 @@ from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
+from kschedx.gate.additions import assumed_additions
 from kschedx.gate.applied import Applied
 from kschedx.gate.assumed_cluster import assumption, with_base, without_cluster_fixes
 from kschedx.gate.baseline import with_current_names
@@ -113,7 +114,7 @@ def check(  # noqa: PLR0913
         for each in resource_change.checked(manifests)
     )
     failing = {finding.object for finding in reported if is_error(finding)}
-    limits = (*assumed, *snapshot.warnings, *delivery.limits(failing))
+    limits = (*assumed, *snapshot.warnings, *delivery.limits(failing), *assumed_additions(applied))
     judged = {finding.object for finding in new if finding.rule != NotChecked.code}
     queued = (
         Checked(name, place, NEW)

@@ -4,6 +4,7 @@ Events can happen in different orders, so several orders are simulated.
 """
 
 from collections.abc import Iterator, Sequence
+from itertools import islice
 from typing import Final
 
 from kschedx.answers.setup import Setup, control_plane_of
@@ -11,11 +12,13 @@ from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
 from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
+from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import EXISTS, Selector
 from kschedx.api.webhooks import ValidatingWebhookConfiguration
 from kschedx.api.words import OnProgress, after_outcome, format_count, join_names, no_progress
 from kschedx.cluster.clock import Timing, format_duration
+from kschedx.cluster.mutations.addition import AdditionSource, additions_of, assumptions_on
 from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.fix import Fixes
@@ -111,7 +114,9 @@ def simulate_drain(
     told = with_webhooks(told, simulated.world, completes=outcome is DrainOutcome.COMPLETES)
     if outcome is DrainOutcome.COMPLETES and eviction_webhooks(simulated.world):
         outcome = DrainOutcome.NOT_CHECKED
-    notes = (f"Note that {note}." for note in snapshot.warnings)
+    assumed = islice(assumptions_on(_new_pods(simulated), assumed=True), 1)
+    notes = [f"This assumes that {clause}." for clause in assumed]
+    notes += (f"Note that {note}." for note in snapshot.warnings)
     report = DrainReport(
         cause=told.cause,
         is_conditional=told.is_conditional,
@@ -194,6 +199,10 @@ def _describe_replacement(replacement: Replacement) -> str:
     return ", ".join(words)
 
 
+def _new_pods(simulated: SimulatedMaintenance) -> Iterator[Pod]:
+    return (event.pod.pod for event in simulated.world.events if event.code == "created")
+
+
 def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[str]:
     yield describe_timing(simulated.maintenance.timing)
     if plan.replacement is not None:
@@ -216,6 +225,10 @@ def _assumptions(plan: DrainPlan, simulated: SimulatedMaintenance) -> Iterator[s
         )
     if broken := set(map(str, simulated.broken_workloads)):
         yield f"new pods of {join_names(sorted(broken))} do not become Ready, as those of today"
+    yield from assumptions_on(_new_pods(simulated), assumed=True)
+    pods = _new_pods(simulated)
+    if any(addition.source is AdditionSource.POD for pod in pods for addition in additions_of(pod)):
+        yield "new pods get what admission has added to the newest pod of their workload"
     if not simulated.world.snapshot.read(ValidatingWebhookConfiguration):
         yield "no eviction is refused by a webhook, which the snapshot would not show"
     elif general := eviction_webhooks(simulated.world, general=True):

@@ -12,6 +12,7 @@ from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, join_names
 from kschedx.api.workloads.named_pod import with_copied_resources
+from kschedx.cluster.mutations.new_pod import replacement_of
 from kschedx.cluster.node_kinds import is_autopilot, is_one_computer
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision
@@ -268,7 +269,7 @@ class PodFixSearch(Record, dict=True):
         replay = self.evidence.replay_autoscaler
         if replay is None:
             return False
-        pod = running.as_replacement()
+        pod = replacement_of(running, self.evidence.snapshot)
         # Under its own name, the replacement would take the place of the running pod.
         scale_up = replay(replace(pod, metadata=replace(pod.metadata, name=f"{pod.name}-new")))
         # Autopilot creates node groups as it needs them, so they cannot be read beforehand.

@@ -25,8 +25,9 @@ from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.events import latest_event
+from kschedx.cluster.mutations.new_pod import admit_copy, next_pod_of
 from kschedx.cluster.ownership import Owner, pods_by_owner, pods_of
-from kschedx.cluster.pod_creation import admit_pod, namespace_deletion, next_pod_of
+from kschedx.cluster.pod_creation import namespace_deletion
 from kschedx.cluster.revisions import previous_revision
 from kschedx.cluster.workload import (
     WorkloadState,
@@ -244,7 +245,7 @@ def _explain_unused_claim(subject: Subject, replays: AllReplays) -> ExplainedWor
     volume = Volume("data", persistent_volume_claim=ClaimVolume(claim.name))
     spec = PodSpec(volumes=(volume,), tolerations=(Toleration(operator="Exists"),))
     pod = Pod(metadata=ObjectMeta(f"user-of-{claim.name}", claim.namespace), spec=spec)
-    pod = admit_pod(pod, Admission(replays.snapshot, replays.setup.server), uid="")
+    pod = admit_copy(pod, Admission(replays.snapshot, replays.setup.server), uid="")
     found = investigate(replays.of(pod).evidence(pod))
     if not (isinstance(found.diagnosis, ClaimDiagnosis) or shown_state(found.evidence)):
         return None

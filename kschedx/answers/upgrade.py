@@ -14,6 +14,8 @@ from kschedx.api.spread import ParallelMap, map_sequentially
 from kschedx.api.words import agree, few_names, join_names
 from kschedx.api.workloads.workload import Rollable, Scalable, Workload, as_rollable
 from kschedx.cluster.clock import Timing, format_duration, grace_period
+from kschedx.cluster.mutations.addition import assumptions_on
+from kschedx.cluster.mutations.new_pod import assumption_on_webhooks, next_pod_of
 from kschedx.cluster.ownership import (
     Owner,
     is_custom_workload,
@@ -50,6 +52,7 @@ from kschedx.simulate.scenarios.rollout.story import RolloutTeller
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.scenarios.stopped_rollout import with_rollback
 from kschedx.simulate.unready_pods import Recovery
+from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
 
 NO_NEW_PODS = "no other pods are created during the rollout"
@@ -141,8 +144,7 @@ def simulate_upgrade(
         worst = replace(worst, undo=stuck.simulate_undo(old))
     scheduler = control_plane.scheduler_for(stuck.pod)
     new = stuck.cluster.view(stuck.pod)
-    not_modelled = scheduler.not_modelled(new)
-    ignored = scheduler.unknown_fields(new)
+    not_modelled, ignored = scheduler.not_modelled(new), scheduler.unknown_fields(new)
     if not_modelled:
         worst = replace(
             worst,
@@ -155,10 +157,12 @@ def simulate_upgrade(
     outcome = RolloutOutcome.AT_RISK if at_risk else worst.outcome
     teller = RolloutTeller(simulated, worst, new_pod, options.dips.get(rollout.owner))
     told = teller.not_modelled(not_modelled) if not_modelled else teller.story(outcome)
+    admitted = next_pod_of(steps[-1], Admission(snapshot, control_plane.server))
     usual = tuple(filter(None, [simulated.controller.assumption]))
     gaps = (
         *simulated.controller.stated_assumptions(),
         *_assumptions(simulated),
+        *assumptions_on([admitted], assumed=True),
         *(usual if outcome.stops else ()),
         *((ignored_fields_sentence(scheduler.name, ignored),) if ignored else ()),
     )
@@ -196,6 +200,8 @@ def simulate_upgrade(
             *([f"the autoscaler's new nodes are ready after {node_start}"] if autoscaled else ()),
             NO_NEW_PODS if new_pods is None else new_pods.message,
             *dict.fromkeys((*gaps, *usual)),
+            *assumptions_on([admitted], assumed=False),
+            *assumption_on_webhooks(admitted, snapshot),
             *options.notes,
             *options.assumptions,
         ),

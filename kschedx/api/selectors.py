@@ -377,3 +377,11 @@ def show_requirement(requirement: LabelSelectorRequirement) -> str:
 def show_node_term(term: NodeSelectorTerm) -> str:
     """Format the requirements of a node selector term, joined by "and"."""
     return " and ".join(show_requirement(r) for r in (*term.match_expressions, *term.match_fields))
+
+
+def may_match(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
+    """Return False only if there is a valid selector that rejects these labels."""
+    try:
+        return selector is None or parse(selector).matches(labels)
+    except SelectorError:
+        return True

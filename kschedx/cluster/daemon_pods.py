@@ -12,16 +12,19 @@ from typing import Final
 
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node
-from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, Toleration
+from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, PodStatus, Toleration
 from kschedx.api.record import replace
+from kschedx.api.release import Release
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.similar import meant_name
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.mutations.new_pod import admit_pod
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.views import ClusterView
+from kschedx.snapshot.admission.admit import Admission
 
 _EXECUTE: Final = ("not-ready", "unreachable")
 _SCHEDULE: Final = ("disk-pressure", "memory-pressure", "pid-pressure", "unschedulable")
@@ -150,6 +153,7 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
     node before any others, because they do not wait for it to be ready.
     """
     view, sets = NodeView(node), cluster.snapshot.all(DaemonSet)
+    admission = Admission(cluster.snapshot, Release())
     for key, item in sets.items():
         if DaemonNodes(item).include(view):
             running = next((pod for pod in like.pods if _set_of(pod.pod) == key), None)
@@ -164,11 +168,14 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
                     **(running.labels if running else {}),
                     **item.template.metadata.labels,
                 },
+                annotations=item.template.metadata.annotations,
                 owner_references=(by_set,),
             )
             priority = running.pod.spec.priority if running is not None else None
             spec = replace(item.template.spec, node_name=node.name, priority=priority)
-            yield Pod(metadata=metadata, spec=spec).with_containers(default_requests_to_limits)
+            pod = admit_pod(Pod(metadata=metadata, spec=spec), admission, "")
+            if RequiredNodeAffinity.of(pod).matches(view):  # a webhook may narrow it
+                yield replace(pod, status=PodStatus())
     for other in like.pods:
         owner = other.pod.metadata.controller
         if owner is not None and (key := _set_of(other.pod)) and key not in sets:

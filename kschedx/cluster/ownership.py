@@ -176,7 +176,7 @@ def revision_label_of(pod: Pod) -> str:
     return next((label for label in _KINDS_BY_HASH if label in pod.labels), "")
 
 
-def _owner_by_hash(pod: Pod) -> Owner | None:
+def owner_by_hash(pod: Pod) -> Owner | None:
     """Return the workload of the pod's ReplicaSet, whose name is the workload's plus a hash."""
     owner, label = pod.metadata.controller, revision_label_of(pod)
     if owner is None or not workload_kind(owner).holds_one_revision or not label:
@@ -201,7 +201,7 @@ def pods_of(snapshot: Snapshot, workload: Workload) -> tuple[Pod, ...]:
         return tuple(pods[place] for place in index.places_of(owner))
     sets = [Owner.of(item) for item in replica_sets_of(snapshot, workload)]
     places = {place for each in sets for place in index.places_of(each)}
-    places.update(index.places_of(owner, _owner_by_hash))
+    places.update(index.places_of(owner, owner_by_hash))
     return tuple(pods[place] for place in sorted(places))
 
 
@@ -224,7 +224,7 @@ def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
                 by_owner[Owner.of(named)].append(pod)
         if owner is not None and workload_kind(owner.kind).holds_one_revision:
             item = snapshot.get(ReplicaSet, f"{owner.namespace}/{owner.name}")
-            if parent := _owner_by_hash(pods[0]) if item is None else owner_of(item.metadata):
+            if parent := owner_by_hash(pods[0]) if item is None else owner_of(item.metadata):
                 by_owner[parent] += pods
     return by_owner
 
@@ -302,7 +302,7 @@ def top_controller_of(pod: Pod, snapshot: Snapshot) -> OwnerReference | None:
         if (
             item is None
             and workload_kind(top).holds_one_revision
-            and (parent := _owner_by_hash(pod))
+            and (parent := owner_by_hash(pod))
         ):
             return OwnerReference(parent.kind, parent.name, controller=True)
         if item is None or item.metadata.controller is None:

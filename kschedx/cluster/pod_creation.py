@@ -1,6 +1,6 @@
-"""Pod creation: the pod that the API server stores, and the reasons why it rejects one.
+"""The reasons why the API server rejects a new pod.
 
-Quotas are in `quotas.py`.
+Quotas are in `quotas.py`, and `mutations/new_pod.py` makes the pod.
 
 Upstream: plugin/pkg/admission/{limitranger,priority,runtimeclass,security,serviceaccount},
 pkg/apis/core/validation ValidateResourceRequirements (v1.35.4).
@@ -12,7 +12,7 @@ from typing import Final, Self
 
 from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
-from kschedx.api.pod import Container, Pod, PodSpec, PodTemplate
+from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.policy import (
     LimitRange,
     LimitRangeItem,
@@ -36,10 +36,11 @@ from kschedx.cluster.accounting import (
     thousandths,
 )
 from kschedx.cluster.events import Reported
+from kschedx.cluster.mutations.addition import tell_container
+from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.named_objects import NAMED, exists, names_in
 from kschedx.cluster.ownership import template_of
 from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.admission.defaults import pod_defaults
 from kschedx.snapshot.admission.pod_security import SecurityLevel, SecurityRule, Traits, traits_of
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -76,12 +77,14 @@ class CreationRefusal(NotCreated, kw_only=True):
     """The object or resource at fault. It tells apart two rejections that have the same `code`."""
     is_certain: Hidden[bool] = True
     """False if it is on record, but may not hold for this pod."""
+    addition: Hidden[str] = ""
+    """A sentence on what admission adds to the pod, if that is part of what is refused."""
 
     @property
     def evidence(self) -> tuple[str, ...]:
-        """A sentence on the controller's report, if the refusal is known only from that."""
+        """A sentence on the deciding addition, or on the report that alone shows the refusal."""
         if self.report is None:
-            return ()
+            return (self.addition,) if self.addition else ()
         words = self.report.with_words if self.report.is_verbatim else ""
         return (f"Its controller reports {self.report.reason}{words}.",)
 
@@ -113,25 +116,6 @@ class SecurityRefusal(CreationRefusal, kw_only=True):
     """The violations as the API server lists them, such as "hostPort, seccompProfile"."""
 
 
-def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
-    """Return the pod as the API server stores it, after defaults and admission."""
-    stored, _ = admission.pod(pod_defaults(pod, admission.server))
-    return replace(stored, metadata=replace(stored.metadata, uid=uid))
-
-
-def next_pod_of(item: Object, admission: Admission, template: PodTemplate | None = None) -> Pod:
-    """Return the pod that a workload would create next, as the API server would store it.
-
-    If `item` is itself a pod, return the stored form of that pod. `template` selects one of a
-    workload's several templates.
-    """
-    template = template or template_of(item)
-    metadata = template.metadata
-    if not isinstance(item, Pod):
-        metadata = replace(metadata, name="new", namespace=item.namespace)
-    return admit_pod(Pod(metadata=metadata, spec=template.spec), admission, "new")
-
-
 def refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[CreationRefusal]:
     """Yield the reasons, other than quotas, why the API server would reject the admitted pod.
 
@@ -142,7 +126,8 @@ def refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[Creatio
     yield from _pod_security(admission, source)
     limit_ranges = admission.limit_ranges.get(pod.namespace, ())
     for refusal in invalid_resources(pod):
-        yield replace(refusal, name=_source_of_limit(refusal, template_of(source), limit_ranges))
+        name = _source_of_limit(refusal, template_of(source), limit_ranges)
+        yield replace(refusal, name=name, addition=tell_container(pod, refusal.container))
     for limit_range in limit_ranges:
         for item in limit_range.spec.limits:
             yield from _outside_limits(pod, limit_range.name, item, Accounting.of(admission.server))
@@ -228,11 +213,6 @@ def _source_of_limit(
     return next(names, "")
 
 
-def containers_of(spec: PodSpec) -> tuple[Container, ...]:
-    """Return the init containers and the containers."""
-    return *spec.init_containers, *spec.containers
-
-
 def invalid_resources(pod: Pod) -> Iterator[ResourceRefusal]:
     """Yield a rejection for each container request that is invalid given its limit.
 
@@ -288,6 +268,7 @@ def _outside_limits(
                 f"LimitRange {limit_range} forbids them, as {subject} {problem}",
                 limit_range,
                 about=f"LimitRange {limit_range} {subject} {bound} {name}",
+                addition=tell_container(pod, container_name),
                 container=container_name,
                 resource=name,
                 side="requests" if bound == "min" else "limits",

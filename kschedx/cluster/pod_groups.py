@@ -25,7 +25,7 @@ from kschedx.api.volcano import (
     VolcanoJob,
 )
 from kschedx.cluster.accounting import pod_requests
-from kschedx.cluster.pod_creation import admit_pod
+from kschedx.cluster.mutations.new_pod import admit_pod
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot

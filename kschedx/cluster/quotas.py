@@ -35,7 +35,10 @@ from kschedx.cluster.accounting import (
 )
 from kschedx.cluster.claims import class_of, storage_bytes
 from kschedx.cluster.ownership import pods_in_namespace
-from kschedx.cluster.pod_creation import CreationRefusal, containers_of, next_pod_of
+from kschedx.cluster.mutations.addition import tell_amount, tell_container
+from kschedx.cluster.mutations.mutation import containers_of
+from kschedx.cluster.mutations.new_pod import next_pod_of
+from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot, key_of
@@ -84,19 +87,21 @@ def quota_refusals(
             continue
         reported = by_status and bool(quota.status.hard)
         covered = [] if reported else [other for other in existing if _covers(quota, other.pod)]
-        required = [name for name in sorted(quota.spec.hard) if _must_be_set(name, pod)]
+        required = [name for name in sorted(quota.spec.hard) if _lacking(name, pod)]
         if required:
             names = join_names([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
             problem = f" requires every container to set {names}"
-            yield _refusal(quota, required[0], problem, 0, 0)
+            told = (tell_container(pod.pod, name) for name in _lacking(required[0], pod))
+            refusal = _refusal(quota, required[0], problem, 0, 0)
+            yield replace(refusal, addition=next(filter(None, told), ""))
         for resource in sorted(quota.spec.hard.keys() - required):
             if reported:
                 used = amount(_strip_quota_prefix(resource), quota.status.used.get(resource, 0))
             else:
                 used = sum(quota_use(other, resource) for other in covered)
-            yield from quota_exceeded(
-                quota, resource, used, quota_use(pod, resource), "the next pod"
-            )
+            need = quota_use(pod, resource)
+            for refusal in quota_exceeded(quota, resource, used, need, "the next pod"):
+                yield replace(refusal, addition=tell_amount(pod, resource))
 
 
 def next_quota_refusals(
@@ -216,8 +221,8 @@ def quota_use(pod: PodView, resource: str) -> int:
     return pod.requests.get(resource.removeprefix("requests."), 0)
 
 
-def _must_be_set(resource: str, pod: PodView) -> bool:
-    """Return whether a container lacks a request or limit that a quota requires it to set.
+def _lacking(resource: str, pod: PodView) -> list[str]:
+    """Return the containers that lack a request or limit which a quota requires them to set.
 
     For example, a quota on "limits.cpu" requires a cpu limit in every container.
 
@@ -225,12 +230,12 @@ def _must_be_set(resource: str, pod: PodView) -> bool:
     """
     kind, _, name = resource.rpartition(".")
     if name not in (CPU, MEMORY) or kind not in ("", "requests", "limits"):
-        return False
+        return []
     whole = pod.pod.spec.resources if pod.accounting.pod_level else None
     if whole and any(map(supported_at_pod_level, (*whole.requests, *whole.limits))):
-        return False
-    resources = [container.resources for container in containers_of(pod.pod.spec)]
-    return any(name not in (r.limits if kind == "limits" else r.requests) for r in resources)
+        return []
+    containers = containers_of(pod.pod.spec)
+    return [c.name for c in containers if name not in getattr(c.resources, kind or "requests")]
 
 
 def _covers(quota: ResourceQuota, pod: Pod) -> bool:

@@ -75,8 +75,8 @@ class TemplateDifferences(Record):
             return cls()
         owner, generated = owners[0], dict(_generated(pod, owners[-1]))
         generated |= _tie_to_leader(pod, owners[-1])
-        written = tuple(_rules(Pod(metadata=pod.metadata, spec=owner.template.spec)))
-        actual = tuple(_rules(pod))
+        written = tuple(placement_rules(Pod(metadata=pod.metadata, spec=owner.template.spec)))
+        actual = tuple(placement_rules(pod))
         expected = {*written, *_defaults(pod, owner, snapshot)}
         losable = (RuleKind.TOLERATION, *_SINGLE)
         added = tuple(rule for rule in actual if rule not in expected and rule not in generated)
@@ -85,7 +85,7 @@ class TemplateDifferences(Record):
         if newer and (removed or any(rule.kind is not RuleKind.TOLERATION for rule in added)):
             # If the pods of the current revision differ in the same way, a new pod would too.
             current = [p for p in pods_of(snapshot, owner) if not owner.may_have_changed_since(p)]
-            rules = (set(_rules(each)) for each in current)
+            rules = (set(placement_rules(each)) for each in current)
             newer = not (
                 current and all(r.issuperset(added) and r.isdisjoint(removed) for r in rules)
             )
@@ -99,7 +99,7 @@ class TemplateDifferences(Record):
         """Return whether a change of the pod concerns a rule that the template does not decide."""
         added = (rule for rule in self.added if rule.kind is not RuleKind.TOLERATION)
         foreign = {rule[:2] for rule in (*added, *self.removed)}
-        changed = set(_rules(before)) ^ set(_rules(after)) if foreign else ()
+        changed = set(placement_rules(before)) ^ set(placement_rules(after)) if foreign else ()
         return any(rule[:2] in foreign for rule in changed)
 
 
@@ -107,7 +107,7 @@ def _generated(pod: Pod, workload: Templated) -> Iterator[tuple[PlacementRule, s
     """Yield the pod's rules that the controller has added, each with a sentence on why."""
     if not workload.generated_terms:
         return
-    written = set(_rules(Pod(metadata=pod.metadata, spec=workload.template.spec)))
+    written = set(placement_rules(Pod(metadata=pod.metadata, spec=workload.template.spec)))
     for kind, term in _terms(pod.spec.affinity or Affinity()):
         rule = _term_rule(kind, term)
         tests = (term.label_selector or LabelSelector()).match_expressions
@@ -133,7 +133,7 @@ def _tie_to_leader(pod: Pod, workload: Templated) -> dict[PlacementRule, str]:
 
 def node_rules(pod: Pod) -> list[PlacementRule]:
     """Return the rules of the pod's nodeSelector and required node affinity."""
-    return [rule for rule in _rules(pod) if rule.kind in NODE_RULES]
+    return [rule for rule in placement_rules(pod) if rule.kind in NODE_RULES]
 
 
 def _defaults(pod: Pod, owner: Templated, snapshot: Snapshot) -> Iterator[PlacementRule]:
@@ -145,7 +145,8 @@ def _defaults(pod: Pod, owner: Templated, snapshot: Snapshot) -> Iterator[Placem
         yield PlacementRule(RuleKind.PRIORITY_CLASS, "", pod.spec.priority_class_name)
 
 
-def _rules(pod: Pod) -> Iterator[PlacementRule]:
+def placement_rules(pod: Pod) -> Iterator[PlacementRule]:
+    """Yield the rules that can keep the pod off a node."""
     spec = pod.spec
     for key, value in spec.node_selector.items():
         yield PlacementRule(RuleKind.NODE_SELECTOR, key, value)

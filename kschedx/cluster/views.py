@@ -19,6 +19,7 @@ from kschedx.cluster.affinity import AffinityTerm, AffinityTerms, required_anti_
 from kschedx.cluster.clock import Calendar, latest_time
 from kschedx.cluster.device_claims import release_devices, with_claims
 from kschedx.cluster.indexes import NodeIndex, NominatedPods
+from kschedx.cluster.mutations.new_pod import replacement_of
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.snapshot import Snapshot
@@ -351,7 +352,7 @@ class ClusterView:
 
         The new view includes the replacement's ResourceClaims, which are created from templates.
         """
-        replacement, claims = with_claims(pod.as_replacement(), self.snapshot)
+        replacement, claims = with_claims(replacement_of(pod, self.snapshot), self.snapshot)
         cluster = self.with_snapshot(self.snapshot.with_objects(claims)) if claims else self
         return self.view(replacement), cluster
 

@@ -16,6 +16,7 @@ from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import PodOwner, Rollable, Workload
 from kschedx.cluster.events import Reported, latest_event
+from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.ownership import (
     Owner,
     controllers,
@@ -26,7 +27,7 @@ from kschedx.cluster.ownership import (
     template_of,
     users_of_template,
 )
-from kschedx.cluster.pod_creation import CreationRefusal, NotCreated, next_pod_of, refusals
+from kschedx.cluster.pod_creation import CreationRefusal, NotCreated, refusals
 from kschedx.cluster.quotas import QuotaRefusal, next_quota_refusals
 from kschedx.cluster.reported_refusals import RECORDED, demands_amounts, lasts, refusal_in
 from kschedx.cluster.workload_progress import is_behind, living, on_dead_nodes, unready

@@ -13,10 +13,11 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.label_syntax import is_label
 from kschedx.api.node import UNSCHEDULABLE, Taint
 from kschedx.api.pod import Container, Pod
-from kschedx.api.quantity import CPU, MEMORY, amount
+from kschedx.api.quantity import CPU, amount
 from kschedx.api.record import Record
 from kschedx.api.selectors import parse_selector_text, show_node_term
 from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.vertical_autoscaler import VpaUpdates, has_startup_boost
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.host_ports import ports_overlap
@@ -33,7 +34,6 @@ from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, HOSTNAME, REGION, 
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.operator_pods import DATA_ON_NODE
-from kschedx.ecosystem.raised_requests import vpa_name_of
 from kschedx.ecosystem.taints import UNHEALTHY
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import ProvisionedElsewhere, VolumeOutOfReach
@@ -239,25 +239,27 @@ def _resource_edits(cause: InsufficientResource, on: PodAndRejectingNode) -> Ite
                 followers_of(pod, container.name, on.cluster.snapshot),
             )
             if edit is not None:
-                yield _where_request_is_set(edit, on)
+                yield from filter(None, [_where_request_is_set(edit, on)])
     yield from _resource_deletions(cause, on)
 
 
-def _where_request_is_set(edit: LowerRequest, on: PodAndRejectingNode) -> Edit:
+def _where_request_is_set(edit: LowerRequest, on: PodAndRejectingNode) -> Edit | None:
     """Return an edit that lowers a resource request in the place where the request is set.
 
     Normally that is `edit` itself. If a VerticalPodAutoscaler would overwrite the lower request, it
-    is an edit that limits the autoscaler instead.
+    is an edit that limits the autoscaler instead. Nothing limits its startup boost.
     """
-    autoscaler = vpa_name_of(on.pod.pod)
-    if not autoscaler or edit.resource not in (CPU, MEMORY):
+    pod, updates = on.pod.pod, VpaUpdates.of(on.pod.pod)
+    if not updates.has_set(pod, edit.container, edit.resource):
         return edit
+    if edit.resource == CPU and has_startup_boost(pod):
+        return None
     workload = template_owner(on.pod.pod, on.cluster.snapshot)
     for container in workload.template.spec.containers if workload is not None else ():
         written = amount(edit.resource, container.resources.requests.get(edit.resource, 0))
         if (container.name, written) == (edit.container, edit.before):
             return edit
-    return CapRequest.of(autoscaler, edit)
+    return CapRequest.of(updates.autoscaler, edit)
 
 
 def _resource_deletions(cause: InsufficientResource, on: PodAndRejectingNode) -> Iterator[Edit]:

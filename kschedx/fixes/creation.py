@@ -11,14 +11,11 @@ from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.accounting import Accounting
+from kschedx.cluster.mutations.addition import additions_of, changes_additions
+from kschedx.cluster.mutations.mutation import containers_of
+from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.ownership import pods_of
-from kschedx.cluster.pod_creation import (
-    CreationRefusal,
-    ResourceRefusal,
-    SecurityRefusal,
-    containers_of,
-    next_pod_of,
-)
+from kschedx.cluster.pod_creation import CreationRefusal, ResourceRefusal, SecurityRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import REPLICA_SETS, QuotaRefusal, quota_use
 from kschedx.cluster.workload_progress import living, outdated
@@ -54,7 +51,9 @@ def edits_against(refusal: CreationRefusal, item: Workload, admission: Admission
         case QuotaRefusal() if refusal.need:
             yield from _for_quota(refusal, item, admission)
         case QuotaRefusal():
-            yield Approach.JOIN, _required_amounts(refusal.resource, pod)
+            edit = _required_amounts(refusal.resource, pod)
+            if not changes_additions(pod, edit.apply_to_pod(pod)):
+                yield Approach.JOIN, edit
         case CreationRefusal(code="service-account-missing") if refusal.name:
             yield Approach.JOIN, CreateServiceAccount(refusal.name)
         case CreationRefusal(code="priority-class-missing"):
@@ -107,15 +106,17 @@ def _lower_request(
 ) -> LowerRequest | None:
     """Return the cut of the largest container with which `count` pods fit into the quota."""
     snapshot, resource = admission.snapshot, refusal.resource
-    name, spec = resource.removeprefix("requests."), next_pod_of(item, admission).spec
-    if name not in (CPU, MEMORY) or not spec.containers:
+    name, new = resource.removeprefix("requests."), next_pod_of(item, admission)
+    spec, overwritten = new.spec, {addition.container for addition in additions_of(new)}
+    written = [container for container in spec.containers if container.name not in overwritten]
+    if name not in (CPU, MEMORY) or not written:
         return None
     pods = living(pods_of(snapshot, item))
     views = (PodView.of(pod, Accounting.of(admission.server)) for pod in pods)
     hard = amount(name, snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource])
     room = hard - refusal.used + sum(quota_use(view, resource) for view in views)
     before, container = max(
-        (amount(name, each.resources.requests.get(name, 0)), each.name) for each in spec.containers
+        (amount(name, each.resources.requests.get(name, 0)), each.name) for each in written
     )
     share = room // max(count, 1)
     if any(amount(name, c.resources.requests.get(name, 0)) > share for c in spec.init_containers):

@@ -17,6 +17,7 @@ from kschedx.api.workloads.workload import REVISION_LABEL, Workload
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.clock import age_of
+from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import (
     Owner,
@@ -26,7 +27,7 @@ from kschedx.cluster.ownership import (
     top_controller_of,
     workload_kind,
 )
-from kschedx.cluster.pod_creation import next_pod_of, refusals
+from kschedx.cluster.pod_creation import refusals
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import next_quota_refusals
 from kschedx.cluster.views import ClusterView

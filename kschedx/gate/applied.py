@@ -12,17 +12,19 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kschedx.api.core import Namespace, ServiceAccount
-from kschedx.api.meta import Object
+from kschedx.api.meta import Object, StringMap
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
+from kschedx.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Timing
+from kschedx.cluster.mutations.new_pod import admit_pod, next_pod_of
 from kschedx.cluster.ownership import Owner, is_one_per_node
-from kschedx.cluster.pod_creation import CreationRefusal, admit_pod, next_pod_of, refusals
+from kschedx.cluster.pod_creation import CreationRefusal, refusals
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.workload import jobs_of, state_of
 from kschedx.gate.delivery import Delivery
@@ -49,6 +51,7 @@ from kschedx.snapshot.admission.defaults import apply_defaults, with_defaults
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
+_WITH_NEW_SPEC = (PodDisruptionBudget, ResourceQuota, VerticalPodAutoscaler)
 _CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
 """The kinds of objects that the simulation creates itself, so that controllers react."""
 
@@ -291,19 +294,23 @@ def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:
 def _apply_over(before: Object | None, item: Object, last: Object | None) -> Object:
     """Return the object that the cluster stores after `item` is applied.
 
-    `before` is the existing object, and `last` its base manifest. An existing disruption budget or
-    quota gets the new spec, and a namespace the new labels. Any other existing object is kept
-    unchanged if it has a `status` field, and is replaced if it has none.
+    `before` is the existing object, and `last` its base manifest. An existing disruption budget,
+    quota or VerticalPodAutoscaler gets the new spec, and a namespace the new labels and
+    annotations. Any other existing object is kept if it has a `status`, and else replaced.
     """
     if before is None:
         if isinstance(item, PersistentVolume) and not item.status.phase:
             return replace(item, status=PersistentVolumeStatus(phase="Available"))
         return item
-    if isinstance(item, PodDisruptionBudget | ResourceQuota) and type(item) is type(before):
+    if isinstance(item, _WITH_NEW_SPEC) and type(item) is type(before):
         return replace(before, spec=item.spec)
     if isinstance(item, Namespace):
-        dropped = () if last is None else last.metadata.labels
-        kept = {key: value for key, value in before.metadata.labels.items() if key not in dropped}
-        labels = {**kept, **item.metadata.labels}
-        return replace(before, metadata=replace(before.metadata, labels=labels))
+        old, base, new = before.metadata, (last or Namespace()).metadata, item.metadata
+        labels = _applied_map(old.labels, base.labels, new.labels)
+        annotations = _applied_map(old.annotations, base.annotations, new.annotations)
+        return replace(before, metadata=replace(old, labels=labels, annotations=annotations))
     return before if hasattr(item, "status") else item
+
+
+def _applied_map(stored: StringMap, last: StringMap, new: StringMap) -> StringMap:
+    return {key: value for key, value in stored.items() if key not in last} | new

@@ -18,9 +18,9 @@ from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClas
 from kschedx.api.selectors import IN, NodeSelectorTerm, Requirement, SelectorError, parse
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec, StorageClass
 from kschedx.api.words import format_count
+from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.ownership import templates_of
 from kschedx.cluster.placement import HOSTNAME, ZONE
-from kschedx.cluster.pod_creation import containers_of
 from kschedx.ecosystem.deploy_tools import RELEASE_NAME
 from kschedx.gate.applied import apply
 from kschedx.gate.delivery import ManifestChange, plan_delivery

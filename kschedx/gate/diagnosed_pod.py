@@ -5,6 +5,7 @@ from typing import Final, Self
 
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import format_count
+from kschedx.cluster.mutations.addition import changes_additions
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.statements import text_of
 from kschedx.cluster.views import ClusterView
@@ -12,6 +13,7 @@ from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.explain.diagnoses.foreign_rules import tell_added_rules
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence, plain_evidence
 from kschedx.explain.explanation import explain
@@ -24,6 +26,7 @@ from kschedx.fixes.advice import advise
 from kschedx.fixes.candidates import is_fixable
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.deletions import RecreatePods
+from kschedx.fixes.edits.edit import Edits, PodEdit
 from kschedx.fixes.fix import Fix, Fixes, for_manifests
 from kschedx.fixes.order import sort_key
 from kschedx.fixes.pods import Hints, fixes_for_pod
@@ -91,6 +94,7 @@ class DiagnosedPod(Record, dict=True):
         """
         evidence = self.evidence
         yield from map(text_of, self.diagnosis.story(evidence))
+        yield from tell_added_rules(evidence)
         if (second := second_cause(self.diagnosis, evidence)) is not None:
             yield from map(text_of, second.sentences)
         if self.diagnosis.needs_funnel(evidence):
@@ -129,7 +133,7 @@ class DiagnosedPod(Record, dict=True):
         the waiting pods come later. `not_created` further pods like it need a node too.
         """
         evidence, diagnosis = self.evidence, self.diagnosis
-        hints = Hints(tuple(diagnosis.edits(evidence)), diagnosis.allows, may_move=_is_real)
+        hints = Hints(tuple(diagnosis.edits(evidence)), self._allows, may_move=_is_real)
         found: Sequence[Fix] = ()
         copies = min(not_created, _MAX_COPIES)
         cluster, unsimulated = (
@@ -151,6 +155,12 @@ class DiagnosedPod(Record, dict=True):
         return tuple(
             map(for_manifests, advise(best, evidence.pod, evidence.cluster, new=True).items)
         )
+
+    def _allows(self, edits: Edits) -> bool:
+        pod = self.evidence.pod
+        changed = (edit.apply_to_pod(pod) for edit in edits if isinstance(edit, PodEdit))
+        is_undone = any(changes_additions(pod, after) for after in changed)
+        return not is_undone and self.diagnosis.allows(edits)
 
     def _without_own_pod(self, fix: Fix) -> Fix:
         """Return the fix without the commands that act on or inspect the pod.

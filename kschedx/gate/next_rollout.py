@@ -11,6 +11,7 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, Volume
 from kschedx.api.record import Record, replace
 from kschedx.api.workloads.workload import Rollable, Scalable
+from kschedx.cluster.mutations.new_pod import replacement_of
 from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import ObjectName
@@ -141,7 +142,7 @@ def _has_claim(volume: Volume) -> bool:
 def _extra_pod(applied: Applied, target: CheckTarget) -> Iterator[PodView]:
     """Yield one additional pod like the workload's existing pods, or nothing if it has none."""
     for live in applied.pods(target)[:1]:
-        pod = live.pod.as_replacement()
+        pod = replacement_of(live.pod, applied.world.snapshot)
         metadata = replace(pod.metadata, name=f"{pod.name}-next", uid="next")
         yield applied.world.cluster.view(replace(pod, metadata=metadata))
 

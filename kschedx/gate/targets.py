@@ -9,7 +9,7 @@ from kschedx.api.quantity import nano
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.validation import InvalidField
-from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.job import NEXT_RUN, Job
 from kschedx.api.workloads.workload import (
     Rollable,
     Scalable,
@@ -251,7 +251,7 @@ def _next_jobs(manifests: Manifests, server: Release) -> Iterator[CheckTarget]:
     for cron in manifests.cron_jobs:
         if cron.spec.suspend:
             continue
-        name = f"{cron.name}-next-run"
+        name = cron.name + NEXT_RUN
         metadata = replace(cron.metadata, name=name)
         job = apply_defaults(Job(metadata=metadata, spec=cron.spec.job_template.spec), server)
         shown = ObjectName("CronJob", cron.namespace, cron.name)

@@ -11,8 +11,9 @@ from kschedx.api.record import replace
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kschedx.api.workloads.workload import REVISION_LABEL, Workload
+from kschedx.cluster.mutations.new_pod import admit_copy, admit_pod
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.pod_creation import CreationRefusal, admit_pod
+from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import QuotaRefusal, quota_refusals
 from kschedx.cluster.revisions import is_of_revision, revisions_of, template_of_revision
@@ -46,13 +47,14 @@ class SimulatedAdmission:
         self._serial += 1
         return self._serial
 
-    def admit_pod(self, pod: Pod) -> Pod:
-        """Return the pod as the API server would store it, with its uid and defaults.
+    def admit_pod(self, pod: Pod, *, is_copy: bool = False) -> Pod:
+        """Return the pod as the API server would store it, with its uid, defaults and additions.
 
         If no PriorityClasses were read, the priority and preemption policy are copied from another
         pod of its class.
         """
-        stored = admit_pod(pod, self._admission, f"{SIMULATED_UID_PREFIX}{self.next_serial()}")
+        admit = admit_copy if is_copy else admit_pod
+        stored = admit(pod, self._admission, f"{SIMULATED_UID_PREFIX}{self.next_serial()}")
         name = stored.spec.priority_class_name
         is_known = name in SYSTEM_PRIORITIES or name in self._snapshot.all(PriorityClass)
         if not name or is_known or self._snapshot.read(PriorityClass):

@@ -9,12 +9,17 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import show
 from kschedx.api.record import cached_property
 from kschedx.api.release import Release
+from kschedx.api.vertical_autoscaler import VpaUpdates
 from kschedx.api.workloads.workload import Rollable
 from kschedx.autoscalers.autoscaler import Autoscaler
+from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.ownership import Owner, controllers, pods_by_owner, top_controller_of
-from kschedx.cluster.pod_creation import next_pod_of
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.template_differences import RuleKind, TemplateDifferences, node_rules
+from kschedx.cluster.template_differences import (
+    RuleKind,
+    TemplateDifferences,
+    placement_rules,
+)
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload_progress import is_behind, is_overdue, living
 from kschedx.engine.attempt import Attempt
@@ -93,7 +98,7 @@ class BrokenActors:
             return
         plain = next_pod_of(owners[0], Admission(self._snapshot, self._server))
         differences = TemplateDifferences.of(pod, self._snapshot)
-        known = {*differences.generated, *node_rules(plain)}
+        known = {*differences.generated, *placement_rules(plain)}
         for rule in differences.added:
             if rule.kind is not RuleKind.TOLERATION and rule not in known:
                 yield f"the {rule.words}"
@@ -101,6 +106,8 @@ class BrokenActors:
             gate for gate in pod.spec.scheduling_gates if gate not in plain.spec.scheduling_gates
         )
         yield from (f"the scheduling gate {gate.name}" for gate in gates)
+        if VpaUpdates.of(pod).autoscaler:  # its present recommendation counts
+            return
         wanted = cluster.view(plain).spec_requests
         for name, amount in cluster.view(pod).spec_requests.items():
             if amount > wanted.get(name, 0):

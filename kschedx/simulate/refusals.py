@@ -18,9 +18,10 @@ from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.revision import Revision
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, Workload
 from kschedx.cluster.events import Reported
+from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.named_objects import NAMED, names_in
 from kschedx.cluster.ownership import Owner, template_of, templates_of
-from kschedx.cluster.pod_creation import CreationRefusal, next_pod_of, refusals
+from kschedx.cluster.pod_creation import CreationRefusal, refusals
 from kschedx.cluster.quotas import replica_set_refusal
 from kschedx.cluster.reported_refusals import RECORDED, WEBHOOK_FAILS, lasts, refusal_in
 from kschedx.cluster.revisions import changes_since, revisions_of, template_changes

@@ -354,8 +354,8 @@ class World:
         return True
 
     def create_bare_pod(self, arriving: Pod) -> None:
-        """Admit and create a pod that has no controller."""
-        pod = self.admission.admit_pod(arriving)
+        """Create a copy of an existing pod, without a controller."""
+        pod = self.admission.admit_pod(arriving, is_copy=True)
         if self.create(pod, None):
             self.record("arrived", self.store.pods[pod.key])
 

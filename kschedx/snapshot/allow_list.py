@@ -17,7 +17,9 @@ from kschedx.api.credentials import without_credentials
 from kschedx.api.devices import EXTENDED_RESOURCE_CLAIM
 from kschedx.api.meta import StringMap, Struct
 from kschedx.api.pod import PodCondition
+from kschedx.api.quantity import is_quantity
 from kschedx.api.record import replace
+from kschedx.api.vertical_autoscaler import STARTUP_BOOST, VPA_UPDATES, VpaUpdates
 from kschedx.api.workloads.argo_rollout import SCALE_DOWN_DEADLINE
 from kschedx.api.workloads.leaderworkerset import (
     EXCLUSIVE_TOPOLOGY,
@@ -33,16 +35,16 @@ from kschedx.ecosystem.deploy_tools import (
     TRACKING_ID,
 )
 from kschedx.ecosystem.event_phrases import only_phrases
+from kschedx.ecosystem.injectors import (
+    AUTOPILOT_ADJUSTMENT,
+    OVERRIDE_ANNOTATIONS,
+    SWITCH_ANNOTATIONS,
+    is_unlisted_switch,
+)
 from kschedx.ecosystem.node_groups import MACHINE_ANNOTATIONS
 from kschedx.ecosystem.node_selectors import NAMESPACE_SELECTORS
 from kschedx.ecosystem.operators import PAUSE_MARKS, Scalar
 from kschedx.ecosystem.pod_replacement import GUARDS_ANNOTATION
-from kschedx.ecosystem.raised_requests import (
-    AUTOPILOT_ADJUSTMENT,
-    VPA_UPDATES,
-    vpa_name_in,
-    vpa_updates_by,
-)
 from kschedx.ecosystem.taints import FARGATE_OPT_OUT
 from kschedx.snapshot import kinds
 from kschedx.snapshot.config_maps import (
@@ -51,7 +53,7 @@ from kschedx.snapshot.config_maps import (
     trim_to_volcano_settings,
 )
 from kschedx.snapshot.custom_resources import UNREADABLE, CustomResource, Leaf, through_pod_spec
-from kschedx.snapshot.node_writers import NODE_WRITERS
+from kschedx.snapshot.managed_fields import NODE_WRITERS, WRITTEN_AT
 from kschedx.snapshot.other_objects import KIND_NAMES
 
 T = TypeVar("T", bound=Struct)
@@ -111,6 +113,8 @@ class Text(Enum):
     """An annotation that matters only by being present. Its value is saved as "true"."""
     QUANTITIES = "quantities"
     """A map from resource names to quantities."""
+    QUANTITY = "quantity"
+    """An annotation that holds a quantity. Any other value is saved as an empty text."""
     RESOURCE = "resource"
     REQUEST = "request"
     """Name of a device request in a ResourceClaim, such as "gpu" or "gpu/large".
@@ -126,7 +130,7 @@ class Text(Enum):
     VPA_UPDATES = "vpa updates"
     """The vpaUpdates annotation that a VerticalPodAutoscaler (VPA) puts on a pod.
 
-    Only the VPA's name is saved from it.
+    Only the VPA's name and the requests that it has set are saved from it.
     """
     TRACKING_ID = "tracking id"
     """Argo CD's mark on an object, as "APPLICATION:GROUP/KIND:NAMESPACE/NAME"."""
@@ -154,6 +158,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
     Text.CONFIGURATION: "ConfigMap.data",
     Text.CONTAINER: """
         Container.name ContainerExtendedResourceRequest.container_name ContainerStatus.name
+        ContainerPolicy.container_name ContainerRecommendation.container_name
     """,
     Text.COUNTS: "PodGroupSpec.min_task_member",
     Text.DISK: """
@@ -239,7 +244,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
         FlavorQuotas.name KueueWorkloadSpec.queue_name LocalQueueSpec.cluster_queue PodSet.name
         PodSetAssignment.name QuotaReservation.cluster_queue
         ReclaimablePods.name ResourceFlavorSpec.topology_name
-        ServicePort.name ServiceSpec.load_balancer_class ValidatingWebhook.name
+        ServicePort.name ServiceSpec.load_balancer_class Webhook.name
     """,
     Text.NAMES_AND_TIMES: "PodDisruptionBudgetStatus.disrupted_pods",
     Text.NUMBER: """
@@ -271,6 +276,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
         ResourceQuotaStatus.hard ResourceQuotaStatus.used ResourceRequirements.limits
         ResourceRequirements.requests
         PodSetAssignment.resource_usage
+        ContainerPolicy.max_allowed ContainerPolicy.min_allowed ContainerRecommendation.target
     """,
     Text.REQUEST: """
         ContainerExtendedResourceRequest.request_name DeviceConstraint.requests
@@ -281,7 +287,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
         DeviceClassSpec.extended_resource_name ResourceClaimConsumerReference.resource
         FlavorResource.name ResourceGroup.covered_resources
         ResourceSettings.exclude_resource_prefixes ResourceTransformation.input
-        ResourceTransformation.multiply_by
+        ResourceTransformation.multiply_by ContainerPolicy.controlled_resources
     """,
     Text.REVISION: "ObjectMeta.resource_version",
     Text.STRING: "DeviceAttribute.string_value DeviceAttribute.string_values",
@@ -357,6 +363,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
         ResourceSettings.quota_check_strategy ResourceTransformation.strategy
         ServicePort.protocol ServiceSpec.external_traffic_policy ServiceSpec.ip_families
         ServiceSpec.type WebhookRule.operations WebhookRule.resources
+        ContainerPolicy.controlled_values ContainerPolicy.mode UpdatePolicy.update_mode
     """,
 }
 TEXTS: Final = {field: text for text, fields in _FIELDS.items() for field in fields.split()}
@@ -393,7 +400,9 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     RELEASE_NAME: Text.NAME,
     AUTOPILOT_ADJUSTMENT: Text.PRESENCE,
     VPA_UPDATES: Text.VPA_UPDATES,
+    STARTUP_BOOST: Text.PRESENCE,
     NODE_WRITERS: Text.SELECTOR,
+    WRITTEN_AT: Text.TIME,
     KIND_NAMES: Text.WORDS,
     RELEASE_NAMESPACE: Text.NAME,
     TRACKING_ID: Text.TRACKING_ID,
@@ -418,6 +427,8 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     **{key: Text.WORD for key, _ in PAUSE_MARKS},
     **dict.fromkeys(MACHINE_ANNOTATIONS, Text.NAME),
     **dict.fromkeys(NAMESPACE_SELECTORS, Text.SELECTOR),
+    **dict.fromkeys(SWITCH_ANNOTATIONS, Text.WORD),
+    **dict.fromkeys(OVERRIDE_ANNOTATIONS, Text.QUANTITY),
 }
 """The annotations that are saved, because they affect scheduling, rollouts or ownership."""
 
@@ -500,16 +511,27 @@ def fields_of_types() -> Mapping[Any, tuple[types.Field, ...]]:
 
 
 def _allowed_annotations(annotations: StringMap) -> StringMap:
-    return {
-        key: _allowed_value(ANNOTATIONS[key], value)
-        for key, value in annotations.items()
-        if key in ANNOTATIONS
-    }
+    allowed = {}
+    for key, value in annotations.items():
+        if key in ANNOTATIONS:
+            allowed[key] = _allowed_value(ANNOTATIONS[key], value)
+        elif key.startswith(f"{STARTUP_BOOST}/"):
+            allowed[STARTUP_BOOST] = "true"
+        elif is_unlisted_switch(key, value):
+            allowed[key] = value
+    return allowed
+
+
+def _without_switches(annotations: StringMap) -> StringMap:
+    known = ANNOTATIONS.keys() - SWITCH_ANNOTATIONS - OVERRIDE_ANNOTATIONS
+    return {key: value for key, value in _allowed_annotations(annotations).items() if key in known}
 
 
 def _allowed_value(text: Text, value: str) -> str:
     if text is Text.VPA_UPDATES:
-        return vpa_updates_by(vpa_name_in(value))
+        return VpaUpdates.parse(value).text
+    if text is Text.QUANTITY:
+        return value if is_quantity(value) else ""
     return "true" if text is Text.PRESENCE else value
 
 
@@ -528,5 +550,7 @@ _ALLOWED: Final[Mapping[Text, Change]] = {
 }
 apply_allow_list: Final = Rewriter(_ALLOWED)
 """Rewriter that removes from an object everything that a snapshot file may not contain."""
+apply_older_allow_list: Final = Rewriter({**_ALLOWED, Text.ANNOTATIONS: _without_switches})
+"""The same for a snapshot that `lacks_switches`."""
 keep_messages: Final = Rewriter({**_ALLOWED, Text.PHRASES: without_credentials})
 """The same for --with-messages, which keeps whole messages without their credentials."""

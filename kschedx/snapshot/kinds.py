@@ -39,8 +39,13 @@ from kschedx.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
+from kschedx.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.api.volcano import CONFIG_MAP, PodGroup, Queue, VolcanoJob
-from kschedx.api.webhooks import ValidatingWebhookConfiguration
+from kschedx.api.webhooks import (
+    MutatingAdmissionPolicy,
+    MutatingWebhookConfiguration,
+    ValidatingWebhookConfiguration,
+)
 from kschedx.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.api.workloads.argo_rollout import ArgoRollout
 from kschedx.api.workloads.cloneset import CloneSet
@@ -108,6 +113,7 @@ class Kind(Record):
 
 
 _CORE: Final = ("",)
+_ADMISSION: Final = ("admissionregistration.k8s.io",)
 _APPS: Final = ("apps", "extensions")
 _STORAGE: Final = ("storage.k8s.io",)
 _DEVICES: Final = ("resource.k8s.io",)
@@ -218,9 +224,26 @@ ALL: Final[tuple[Kind, ...]] = (
     Kind(ServiceAccount, _CORE, "serviceaccounts", ("sa",)),
     Kind(
         ValidatingWebhookConfiguration,
-        ("admissionregistration.k8s.io",),
+        _ADMISSION,
         "validatingwebhookconfigurations",
         namespaced=False,
+    ),
+    Kind(
+        MutatingWebhookConfiguration, _ADMISSION, "mutatingwebhookconfigurations", namespaced=False
+    ),
+    Kind(
+        MutatingAdmissionPolicy,
+        _ADMISSION,
+        "mutatingadmissionpolicies",
+        namespaced=False,
+        custom=True,
+    ),
+    Kind(
+        VerticalPodAutoscaler,
+        ("autoscaling.k8s.io",),
+        "verticalpodautoscalers",
+        ("vpa",),
+        custom=True,
     ),
     Kind(OtherObject, ("kschedx.io",), "otherobjects", custom=True, listed=False),
     *KUEUE,
@@ -233,7 +256,7 @@ ADD_ONS: Final = tuple(
     for k in ALL
     if (k.custom and k.groups[0] not in _FIRST_GROUPS)
     or k.type in (HorizontalPodAutoscaler, CronJob, Lease, ServiceAccount)
-    or k.type is ValidatingWebhookConfiguration
+    or k.groups == _ADMISSION
 )
 """The kinds that older snapshots and older RBAC roles do not cover."""
 DEVICE_KINDS: Final = tuple(kind for kind in ALL if kind.groups == _DEVICES)
@@ -260,7 +283,7 @@ WITH_ORIGINAL: Final[tuple[type[Object], ...]] = (*APPLIED, ReplicaSet, Controll
 """Those kinds, and the revisions, whose templates show what a rollout changes."""
 MERGED: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
 """The other kinds that are kept with all their fields, because these show who applied which."""
-READ_TWICE: Final = frozenset((*WITH_ORIGINAL, *MERGED, Node, *(kind.type for kind in OPERATED)))
+READ_TWICE: Final = frozenset((*WITH_ORIGINAL, *MERGED, Node, LimitRange, *(kind.type for kind in OPERATED)))
 """The kinds whose JSON is read again for fields that their types lack."""
 BY_TYPE: Final[dict[type[Object], Kind]] = {kind.type: kind for kind in ALL}
 ROLLABLE_KINDS: Final = "Deployment, StatefulSet, DaemonSet or operator's workload"

@@ -22,6 +22,7 @@ COMPLETE: Final = "kschedx.io/complete"
 UNREAD: Final = "kschedx.io/unread"
 ASKED: Final = "kschedx.io/asked"
 LACKS_WARNINGS: Final = "kschedx.io/lacks-warnings"
+SWITCHES: Final = "kschedx.io/switches"
 REDACTED: Final = "kschedx.io/redacted"
 """Annotation that is "true" if a saved snapshot is redacted.
 
@@ -29,9 +30,19 @@ It is set on the snapshot's List, like these related annotations. VERSION holds 
 version. TAKEN_AT holds the time of the snapshot. COMPLETE is "true" if the snapshot is complete.
 UNREAD names the kinds that could not be read. ASKED names those of `kinds.ADD_ONS` that were looked
 for, so a kind that is newer than the file does not count as absent from the cluster.
+SWITCHES is "true" if the annotations that injectors read were saved.
 """
 
-LIST_ANNOTATIONS: Final = (VERSION, TAKEN_AT, COMPLETE, UNREAD, ASKED, REDACTED, LACKS_WARNINGS)
+LIST_ANNOTATIONS: Final = (
+    VERSION,
+    TAKEN_AT,
+    COMPLETE,
+    UNREAD,
+    ASKED,
+    REDACTED,
+    LACKS_WARNINGS,
+    SWITCHES,
+)
 
 T = TypeVar("T", bound=Object)
 V = TypeVar("V")
@@ -44,7 +55,7 @@ def key_of(item: Object) -> str:
     return item.name if isinstance(item, CLUSTER_SCOPED) else f"{item.namespace}/{item.name}"
 
 
-def with_annotation(item: T, key: str, value: str | Struct) -> T:
+def with_annotation(item: T, key: str, value: str | Struct | tuple[Struct, ...]) -> T:
     """Return the object with one more annotation. A value that is no text is stored as JSON."""
     text = value if isinstance(value, str) else json.encode(value).decode()
     annotations = {**item.metadata.annotations, key: text}
@@ -131,6 +142,8 @@ class Snapshot(Record):
     """
     may_lack_fields: bool = False
     """Whether a field that no object states may be set in the cluster, as in an older snapshot."""
+    lacks_switches: bool = False
+    """Whether the annotations that injectors read are missing, as in an older snapshot."""
     lacks_pods: bool = False
     """Whether the input evidently has only some of the cluster's pods."""
     lacks_warnings: bool = False
@@ -158,6 +171,8 @@ class Snapshot(Record):
     """
     unknown: Mapping[tuple[type[Object], str], frozenset[str]] = field(default_factory=dict)
     """The fields that the input leaves out, by object: `unknown_fields.py`."""
+    as_read: Snapshot | None = None
+    """The cluster before any fix or simulation. Its pods show what admission adds to new ones."""
 
     def __post_init__(self) -> None:
         if self.read_in is None:

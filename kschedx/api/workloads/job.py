@@ -4,12 +4,15 @@ Upstream: api/batch/v1 (v1.35.4).
 Differences: a CronJob's schedule is not read.
 """
 
-from typing import ClassVar
+from typing import ClassVar, Final
 
 from kschedx.api.meta import LabelSelector, ObjectMeta, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate
 from kschedx.api.workloads.workload import PodOwner, RunCounts, Workload, WorkloadCondition
+
+NEXT_RUN: Final = "-next-run"
+"""The end of the name of the Job that stands for a CronJob's next run."""
 
 
 class JobSpec(Struct, frozen=True):

@@ -3,15 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import islice
 
 from kschedx.api.core import Namespace
 from kschedx.api.node import Taint
 from kschedx.api.quantity import amount
 from kschedx.api.record import Record
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
+from kschedx.cluster.mutations.addition import additions_of, tell_rule
 from kschedx.cluster.ownership import controllers
 from kschedx.cluster.placement import tolerated
-from kschedx.cluster.template_differences import NODE_RULES, PlacementRule, RuleKind
+from kschedx.cluster.template_differences import (
+    NODE_RULES,
+    PlacementRule,
+    RuleKind,
+    placement_rules,
+)
 from kschedx.ecosystem.node_selectors import (
     NAMESPACE_SELECTORS,
     OPENSHIFT_DEFAULT,
@@ -118,6 +125,15 @@ def foreign_rules(evidence: Evidence) -> tuple[ForeignRule, ...]:
         if (decides := _decides(rule, evidence, added=added)) is not None:
             found.setdefault(rule[:2], ForeignRule(rule, added, decides))
     return tuple(sorted(found.values(), key=lambda each: not each.decides))
+
+
+def tell_added_rules(evidence: Evidence) -> Iterator[str]:
+    """Yield a sentence on the first rule that admission adds to a simulated pod, if it decides."""
+    added = {addition.rule: addition for addition in additions_of(evidence.pod)}
+    rules = (rule for rule in placement_rules(evidence.pod) if rule.words in added)
+    deciding = (rule for rule in rules if _decides(rule, evidence, added=True) is not None)
+    for rule in islice((r for r in deciding if r.kind is not RuleKind.PRIORITY_CLASS), 1):
+        yield tell_rule(added[rule.words])
 
 
 def _decides(rule: PlacementRule, evidence: Evidence, *, added: bool) -> bool | None:

@@ -9,15 +9,15 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.kueue import ClusterQueue, KueueWorkload, LocalQueue, ResourceFlavor
-from kschedx.api.meta import Object, ObjectMeta
+from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.words import few_names
 from kschedx.cluster.clock import Calendar, format_duration
 from kschedx.cluster.device_claims import with_claims
+from kschedx.cluster.mutations.new_pod import admit_pod
 from kschedx.cluster.names import relative_name
-from kschedx.cluster.pod_creation import admit_pod
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.decision import decision_of
@@ -116,11 +116,17 @@ class NodeCheck(Record):
                 tolerations = (*tolerations, *spec.tolerations)
             for number in range(min(quota.count, _MAX_PODS + 1)):
                 name = f"{workload.name}-{quota.name}-{number}"
-                metadata = ObjectMeta(name, workload.namespace, labels=template.metadata.labels)
+                metadata = replace(
+                    template.metadata,
+                    name=name,
+                    namespace=workload.namespace,
+                    owner_references=workload.metadata.owner_references,
+                )
                 pod = Pod(metadata=metadata, spec=template.spec).with_spec(
                     node_selector=selector, tolerations=tolerations, scheduling_gates=()
                 )
-                yield admit_pod(pod, admission, name)
+                stored = admit_pod(pod, admission, name)
+                yield replace(stored, metadata=replace(stored.metadata, owner_references=()))
 
     def place(
         self, pods: Sequence[Pod], without: Iterable[Pod] = (), first: Sequence[Pod] = ()

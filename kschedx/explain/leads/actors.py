@@ -31,7 +31,7 @@ from kschedx.ecosystem.actors import KnownActor, known_actor
 from kschedx.ecosystem.event_phrases import Meaning, phrases_in
 from kschedx.explain.leads.lead import Certainty
 from kschedx.explain.needs import Need, NeedKind
-from kschedx.snapshot.node_writers import writers_of
+from kschedx.snapshot.managed_fields import writers_of
 from kschedx.snapshot.snapshot import Snapshot
 
 SAYS_TEMPORARY: Final = lazy_compile(r"start|boot|init|ready")

@@ -8,17 +8,20 @@ from typing import Final
 from kschedx.api.pod import Container, Pod, PodSpec
 from kschedx.api.policy import LimitRange
 from kschedx.api.published import published
-from kschedx.api.quantity import CPU, MEMORY, amount, show
+from kschedx.api.quantity import CPU, amount, show
 from kschedx.api.record import Record
+from kschedx.api.vertical_autoscaler import VpaUpdates
 from kschedx.api.words import as_sentence
 from kschedx.cluster.accounting import supported_at_pod_level
+from kschedx.cluster.mutations.addition import additions_of, without_additions
 from kschedx.cluster.ownership import controllers
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.raised_requests import AUTOPILOT_ADJUSTMENT, REQUEST_ANNOTATIONS, vpa_name_of
+from kschedx.ecosystem.injectors import AUTOPILOT_ADJUSTMENT, INJECTOR_OF
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
+from kschedx.snapshot.admission.admit import has_limit_range_default
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_PARTS_SHOWN: Final = 6
@@ -189,10 +192,6 @@ def fragmentations(attempt: Attempt, cluster: ClusterView) -> tuple[Fragmentatio
     return tuple(fragmented)
 
 
-_LIMIT_RANGER_ANNOTATION: Final = "kubernetes.io/limit-ranger"
-"""The annotation that LimitRanger sets: "... set: cpu, memory request for container NAME"."""
-
-
 class Source(enum.StrEnum):
     """The kind of component that raised a pod's request above the one in its template."""
 
@@ -260,17 +259,17 @@ def request_origin(pod: Pod, resource: str, snapshot: Snapshot) -> RequestOrigin
 def request_origins(pod: Pod, resource: str, snapshot: Snapshot) -> list[RequestOrigin]:
     """Return what raised the request of each container that requests more than in the template."""
     written, exact = _template_containers(pod, snapshot)
-    origins = []
+    origins, updates = [], VpaUpdates.of(pod)
     for container in _containers(pod.spec):
         after, stated = _request(container, resource), written.get(container.name)
         before = None if stated is None else _written_request(stated, resource)
         if after <= (before or 0):
             continue
         found = partial(RequestOrigin, container=container.name, before=before, after=after)
-        if stated is None and written and (exact or container.name in REQUEST_ANNOTATIONS):
+        if stated is None and written and (exact or container.name in INJECTOR_OF):
             origins.append(found(Source.INJECTED_CONTAINER, container.name))
-        elif vpa_name_of(pod) and resource in (CPU, MEMORY):
-            origins.append(found(Source.VPA, vpa_name_of(pod)))
+        elif updates.has_set(pod, container.name, resource):
+            origins.append(found(Source.VPA, updates.autoscaler))
         elif not before and _is_defaulted(pod, container, resource, snapshot, exact=exact):
             names = [item.name for item in _limit_ranges(pod, resource, snapshot)]
             origins.append(found(Source.LIMIT_RANGE, names[0] if len(names) == 1 else ""))
@@ -300,6 +299,8 @@ def _template_containers(pod: Pod, snapshot: Snapshot) -> tuple[dict[str, Contai
     The flag is true if the pod is known to come from this version of the template. The template of
     a StatefulSet or DaemonSet may have changed since the pod was created.
     """
+    if additions := additions_of(pod):
+        return {c.name: c for c in _containers(without_additions(pod, additions).spec)}, True
     owner = next(iter(controllers(pod, snapshot)), None)
     if owner is None:
         return {}, False
@@ -343,11 +344,8 @@ def _is_defaulted(
     LimitRanger's annotation on the pod shows this, but saved snapshots lack it. So if the pod was
     made from the current template (`exact`), a request that equals the default counts too.
     """
-    noted = pod.metadata.annotations.get(_LIMIT_RANGER_ANNOTATION, "").partition("set: ")[2]
-    for text in noted.split("; "):
-        resources, _, name = text.partition(" request for container ")
-        if name == container.name and resource in resources.split(", "):
-            return True
+    if has_limit_range_default(pod, container.name, resource):
+        return True
     return exact and any(
         amount(resource, {**each.default, **each.default_request}.get(resource, 0))
         == _request(container, resource)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from typing import ClassVar, Final
 
+from kschedx.api.json_patch import json_patch
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import (
     CPU,
@@ -15,10 +16,11 @@ from kschedx.api.quantity import (
     round_down,
 )
 from kschedx.api.record import replace
+from kschedx.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.api.words import agree
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import kubectl
+from kschedx.fixes.commands import delete_command, join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step, Wording
 
 _MI: Final = 2**20
@@ -189,9 +191,17 @@ class CapRequest(Edit):
 
     def describe(self, words: Wording) -> str:
         _, after = words.amounts(self.resource, self.before, self.after)
+        item = self._stored(words.pod, words.cluster)
+        least = item.policy_for(self.container).min_allowed.get(self.resource, 0) if item else 0
+        fields = (
+            "minAllowed and maxAllowed"
+            if amount(self.resource, least) > self.after
+            else "maxAllowed"
+        )
+        then = "" if words.new else ", and delete the pod"
         return (
-            f"cap the {self.resource} of container {self.container} at {after} with maxAllowed in "
-            "spec.resourcePolicy.containerPolicies, and delete the pod"
+            f"cap the {self.resource} of container {self.container} at {after} with {fields} in "
+            f"spec.resourcePolicy.containerPolicies{then}"
         )
 
     def caveats(self, words: Wording) -> tuple[str, ...]:
@@ -200,12 +210,24 @@ class CapRequest(Edit):
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         lower = LowerRequest(self.container, self.resource, self.before, self.after)
-        return lower.apply(pod, cluster)
+        item = self._stored(pod, cluster)
+        return lower.apply(pod, cluster.with_objects([self._capped(item)]) if item else cluster)
+
+    def _stored(self, pod: Pod, cluster: ClusterView) -> VerticalPodAutoscaler | None:
+        return cluster.snapshot.get(VerticalPodAutoscaler, f"{pod.namespace}/{self.autoscaler}")
+
+    def _capped(self, item: VerticalPodAutoscaler) -> VerticalPodAutoscaler:
+        return item.with_maximum(self.container, self.resource, exact(self.resource, self.after))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        # No command: a patch would replace the whole list of container policies, which is not read.
-        target = ObjectIdentity("VerticalPodAutoscaler", pod.namespace, self.autoscaler)
-        return Step(self.code, self.message, target)
+        target = ObjectIdentity(VerticalPodAutoscaler.kind_name, pod.namespace, self.autoscaler)
+        if (item := self._stored(pod, cluster)) is None:
+            return Step(self.code, self.message, target)  # its other policies are unknown
+        step = self.patch_step(target, json_patch(item, self._capped(item)))
+        if pod.metadata.controller is None:
+            return step
+        command = join_commands([step.command, delete_command([pod.key])])
+        return replace(step, command=command, deleted_pods=(pod.key,))
 
 
 class LowerPodRequest(PodEdit):

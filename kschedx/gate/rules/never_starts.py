@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 
 from kschedx.api.quantity import MEMORY
+from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.ownership import templates_of
-from kschedx.cluster.pod_creation import containers_of
 from kschedx.ecosystem.kubelet import meant_memory
 from kschedx.gate import suspects
 from kschedx.gate.findings import Finding, Severity

@@ -12,6 +12,7 @@ from kschedx.api.words import agree, join_names
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.commands import check_output_of
 from kschedx.gate import suspects
+from kschedx.gate.additions import under_new_policies
 from kschedx.gate.applied import Applied
 from kschedx.gate.delivery import MUST_BE_RENDERED, UncheckedInput
 from kschedx.gate.findings import Finding, Severity
@@ -47,6 +48,9 @@ class NotChecked(CheckRule):
         for shown, why in context.applied.delivery.unknown_fields:
             finding = self._shared_finding(shown, why, "unknown fields")
             yield replace(finding, headline=f"{shown} is only partly checked")
+        for name, why in under_new_policies(context.applied):
+            finding = self._shared_finding(name, why, "mutating policy")
+            yield replace(finding, headline=f"{name} is only partly checked")
         yield from self._rollouts(context)
         for name, refused in refused_fields(context.applied.delivery, certain=False):
             headline, fields = f"the API server may refuse {name}", suspects.of_invalid(refused)

@@ -89,6 +89,7 @@ class PodsNotCreated(CheckRule):
                         target.shown,
                         pods_would_not(missing, wanted, target.shown, "be created", noun),
                         why.message,
+                        why.evidence,
                         suspects=fields,
                         about="quota",
                         amount=missing,

@@ -16,7 +16,14 @@ from typing import Any, Final
 
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement, Object, StringMap
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, UNSCHEDULABLE, Node, Taint
-from kschedx.api.pod import Container, Pod, PodAffinity, PodAffinityTerm, Toleration
+from kschedx.api.pod import (
+    Container,
+    Pod,
+    PodAffinity,
+    PodAffinityTerm,
+    ResourceRequirements,
+    Toleration,
+)
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import Quantity, nano
 from kschedx.api.record import Record, cached_property, replace
@@ -37,6 +44,8 @@ _CONDITION_TAINTS: Final[Mapping[tuple[str, str], tuple[str, tuple[str, ...]]]] 
 }
 """The taints that node conditions cause: (condition type, status) to (name, effects)."""
 _TOLERATED_SECONDS: Final = 300
+_LIMIT_RANGER: Final = "kubernetes.io/limit-ranger"
+"""The annotation that LimitRanger sets: "... set: cpu, memory request for container NAME"."""
 _MAX_CANDIDATES_COMPARED: Final = 200
 """Maximum number of tolerations to compare pairwise, which takes quadratic time."""
 
@@ -113,20 +122,25 @@ class Admission(Record, dict=True):
             limits.setdefault(item.namespace, []).append(item)
         return limits
 
-    def _with_limits(self, pod: Pod) -> Pod:
-        """Apply the default requests and limits of LimitRanges to the pod.
+    def default_resources(self, namespace: str) -> ResourceRequirements:
+        """Return the default requests and limits of a namespace's containers.
 
         Upstream: limitranger, mergePodResourceRequirements.
         """
-        for limit_range in self.limit_ranges.get(pod.namespace, ()):
-            requests: dict[str, Quantity] = {}
-            limits: dict[str, Quantity] = {}
+        requests: dict[str, Quantity] = {}
+        limits: dict[str, Quantity] = {}
+        for limit_range in reversed(self.limit_ranges.get(namespace, ())):  # the first one wins
             for limit in limit_range.spec.limits:
                 if limit.type == "Container":
                     requests |= limit.default_request
                     limits |= limit.default
-            pod = pod.with_containers(partial(_with_missing_resources, requests, limits))
-        return pod
+        return ResourceRequirements(requests, limits)
+
+    def _with_limits(self, pod: Pod) -> Pod:
+        if pod.namespace not in self.limit_ranges:
+            return pod
+        defaults = self.default_resources(pod.namespace)
+        return pod.with_containers(partial(_with_missing_resources, defaults))
 
     @cached_property
     def _default_priority(self) -> PriorityClass | None:
@@ -201,15 +215,21 @@ def _amounts(resources: Mapping[str, Quantity]) -> dict[str, int]:
     return {name: nano(quantity) for name, quantity in resources.items()}
 
 
-def _with_missing_resources(
-    requests: Mapping[str, Quantity], limits: Mapping[str, Quantity], container: Container
-) -> Container:
+def has_limit_range_default(pod: Pod, container: str, resource: str, side: str = "request") -> bool:
+    """Return whether LimitRanger notes that it has set this "request" or "limit" of a pod."""
+    noted = pod.metadata.annotations.get(_LIMIT_RANGER, "").partition("set: ")[2]
+    for text in noted.split("; "):
+        resources, _, name = text.partition(f" {side} for ")
+        if name.endswith(f"container {container}") and resource in resources.split(", "):
+            return True
+    return False
+
+
+def _with_missing_resources(defaults: ResourceRequirements, container: Container) -> Container:
     """Fill in those of the requests and limits that the container does not set."""
     stated = container.resources
-    filled = replace(
-        stated, requests={**requests, **stated.requests}, limits={**limits, **stated.limits}
-    )
-    return replace(container, resources=filled)
+    requests, limits = defaults.requests | stated.requests, defaults.limits | stated.limits
+    return replace(container, resources=replace(stated, requests=requests, limits=limits))
 
 
 def _default_tolerations(stated: Sequence[Toleration]) -> Iterator[Toleration]:

@@ -32,7 +32,7 @@ from kschedx.snapshot.admission.merge import (
 )
 from kschedx.snapshot.admission.stored_template import changed_fields, normalize_spec
 from kschedx.snapshot.admission.unread_fields import with_unread_fields
-from kschedx.snapshot.allow_list import apply_allow_list
+from kschedx.snapshot.allow_list import apply_allow_list, apply_older_allow_list
 from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -164,12 +164,12 @@ class Applier(Record):
             fields, inner = _changes(before, live, spec)
         else:
             after = apply_allow_list(after)
-            specs = [(_saved_spec(before), _saved_spec(after))]
+            specs = [self._as_saved(before, after)]
             fields, inner = _changes(before, *specs[0])
             if last is not None and last_spec is not None:
                 specs.append((last_spec, stated))
                 all_fields, all_inner = _changes(before, last_spec, stated)
-                seen, seen_inner = _changes(before, _saved_spec(last), _saved_spec(manifest))
+                seen, seen_inner = _changes(before, *self._as_saved(last, manifest))
                 fields, inner = fields | (all_fields - seen), inner | (all_inner - seen_inner)
         names = tuple(sorted(inner))
         whole = {"spec": spec if is_whole else stated} if names else None
@@ -182,6 +182,12 @@ class Applier(Record):
             tuple(specs),
             stated,
         )
+
+    def _as_saved(self, old: Object, new: Object) -> tuple[Value, Value]:
+        """Return two specs with only the fields that the stored snapshot can show."""
+        if self.stored.lacks_switches:
+            old, new = apply_older_allow_list(old), apply_older_allow_list(new)
+        return _saved_spec(old), _saved_spec(new)
 
     def _merge(self, live: Value, new: Value, owners: FieldOwners, last: Value | None) -> Value:
         applied = self._applied_last(live, owners, last)

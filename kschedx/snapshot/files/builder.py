@@ -24,7 +24,7 @@ from kschedx.snapshot.files import tables
 from kschedx.snapshot.files.convert import WrongTypeError, convert, with_texts
 from kschedx.snapshot.files.limits import Limit
 from kschedx.snapshot.kinds import Kind
-from kschedx.snapshot.node_writers import with_writers
+from kschedx.snapshot.managed_fields import SUMMARIES
 from kschedx.snapshot.other_objects import is_custom, reduced, without_unrelated
 from kschedx.snapshot.snapshot import (
     ASKED,
@@ -32,6 +32,7 @@ from kschedx.snapshot.snapshot import (
     LACKS_WARNINGS,
     LIST_ANNOTATIONS,
     REDACTED,
+    SWITCHES,
     TAKEN_AT,
     UNREAD,
     VERSION,
@@ -149,8 +150,8 @@ class SnapshotBuilder:
             self._unplaced.add((kind.type, kind.key(metadata.name, self._namespace)))
         if metadata is not item.metadata:
             item = replace(item, metadata=metadata)
-        if kind.type is Node and original:
-            item = with_writers(item, original)
+        if kind.type in SUMMARIES and original:
+            item = SUMMARIES[kind.type](item, original)
         elif isinstance(item, CustomResource) and self.reads_dumps and not self._trimmed:
             with suppress(msgspec.DecodeError, RecursionError):  # such as too large a number
                 whole = original if isinstance(original, dict) else msgspec.json.decode(original)
@@ -293,6 +294,7 @@ class SnapshotBuilder:
             taken_at=stated.get(TAKEN_AT),
             redacted=stated.get(REDACTED) == "true",
             may_lack_fields=UNREAD in stated or TAKEN_AT in stated,
+            lacks_switches=(UNREAD in stated or TAKEN_AT in stated) and SWITCHES not in stated,
             lacks_warnings=LACKS_WARNINGS in stated,
             other_config_maps=frozenset(self._other_config_maps),
             sources=self._sources,

@@ -123,4 +123,4 @@ def apply_server_defaults(snapshot: Snapshot, server: Release) -> Snapshot:
     notes = snapshot.notes
     if len(notes) > _MAX_NOTES:
         notes = (*notes[:_MAX_NOTES], f"and {len(notes) - _MAX_NOTES:,} more notes")
-    return replace(snapshot, notes=notes)
+    return replace(snapshot, notes=notes, as_read=replace(snapshot, as_read=None))

@@ -24,7 +24,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.similar import meant_name
 from kschedx.api.volcano import VolcanoJob
-from kschedx.api.webhooks import ValidatingWebhookConfiguration
+from kschedx.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
 from kschedx.api.words import format_count, join_names, printable
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import PodOwner, Workload
@@ -110,7 +110,9 @@ class ManifestBuilder(SnapshotBuilder):
         self._add_built_in(version, kind.kind, whole, source)
         if isinstance(item, ServiceAccount):  # only its name matters, even if it is a hook
             self.accounts.append(ServiceAccount.named(item.name, item.namespace or self._namespace))
-        if isinstance(item, ServiceAccount | ValidatingWebhookConfiguration):
+        if isinstance(
+            item, ServiceAccount | ValidatingWebhookConfiguration | MutatingWebhookConfiguration
+        ):
             self.skip(kind.name)
             return
         spec = _pod_spec(item)

@@ -29,6 +29,7 @@ from kschedx.snapshot.snapshot import (
     COMPLETE,
     LACKS_WARNINGS,
     REDACTED,
+    SWITCHES,
     TAKEN_AT,
     UNREAD,
     VERSION,
@@ -56,6 +57,7 @@ def trim_snapshot(snapshot: Snapshot, *, with_messages: bool = False) -> Snapsho
         unread=snapshot.unread & {kind.name for kind in kinds.ALL},
         not_asked=snapshot.not_asked,
         may_lack_fields=True,
+        lacks_switches=snapshot.lacks_switches,
         lacks_warnings=snapshot.lacks_warnings,
         version=_matching(public_words.VERSION, snapshot.version),
         taken_at=_matching(public_words.TIME, snapshot.taken_at),
@@ -84,6 +86,7 @@ def encode_snapshot(
         COMPLETE: "true" if snapshot.complete else None,
         ASKED: ",".join(sorted(asked)) if snapshot.complete else None,
         LACKS_WARNINGS: "true" if snapshot.lacks_warnings else None,
+        SWITCHES: None if snapshot.lacks_switches else "true",
         REDACTED: "true" if redacted else None,
     }
     annotations = {key: value for key, value in stated.items() if value is not None}

@@ -52,7 +52,7 @@ from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.live import discovery
 from kschedx.snapshot.live.client import CONNECTIONS, Cluster, HttpResponse, NoAnswerError
-from kschedx.snapshot.node_writers import with_writers
+from kschedx.snapshot.managed_fields import SUMMARIES
 from kschedx.snapshot.other_objects import reduced
 from kschedx.snapshot.snapshot import Original, key_of
 
@@ -419,8 +419,8 @@ class Lister:
             return head.metadata, read.all(kind.type)
         keys = [kind.key(item.metadata.name, item.metadata.namespace) for item in page.items]
         items = page.items
-        if kind.type is Node:
-            items = tuple(map(with_writers, items, _raw_page(body).items))
+        if kind.type in SUMMARIES:
+            items = tuple(map(SUMMARIES[kind.type], items, _raw_page(body).items))
         elif kind.type in (*kinds.WITH_ORIGINAL, *kinds.MERGED):
             for key, item, raw in zip(keys, items, _raw_page(body).items, strict=True):
                 if kinds.keeps_original(item):

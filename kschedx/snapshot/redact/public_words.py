@@ -16,6 +16,7 @@ from kschedx.ecosystem.actors import ACTOR_KEYS
 from kschedx.ecosystem.deploy_tools import MARK_LABELS, MARK_WORDS
 from kschedx.ecosystem.event_phrases import EVENT_WORDS
 from kschedx.ecosystem.gates import GATES
+from kschedx.ecosystem.injectors import INJECTOR_OF, SWITCH_KEYS, SWITCH_VALUES
 from kschedx.ecosystem.karpenter import (
     CAPACITY_TYPES,
     INITIALIZED,
@@ -101,9 +102,10 @@ NAMES: Final = frozenset(
         CONFIG_MAP,
         STATUS_MAP,
         kueue.SETTINGS_MAP,
+        *INJECTOR_OF,
     }
 )
-"""Names that Kubernetes itself, Volcano and Kueue use."""
+"""Names that Kubernetes itself, Volcano, Kueue and the common injectors use."""
 
 _KUEUE_KEYS: Final = """
     admission cluster-queue-name job-uid local-queue-name managed pod-group-name podset
@@ -187,6 +189,7 @@ KEYS: Final = frozenset(
         *SERVICE_LABELS,
         OPENSHIFT_NODE_LABEL,
         *GATES,
+        *SWITCH_KEYS,
         *OPERATOR_LABELS,
         *(key for key, _ in PAUSE_MARKS),
         *(key for roles in (ECK_ROLES, STRIMZI_ROLES) for key in roles.labels(())),
@@ -341,6 +344,7 @@ _WORDS: Final = """
     DisruptionAllowed InsufficientPods SufficientPods SyncFailed
     Unschedulable VolumeAttributesClass WaitForFirstConsumer false hard nodev noexec nosuid soft
     CONNECT CREATE DELETE UPDATE * */* */eviction pods/* pods/eviction
+    Auto InPlace InPlaceOrRecreate Initial Off RequestsAndLimits RequestsOnly pods
     Percent Pods never onsuccess progressively
     preferred replica required restart supervised switchover unsupervised
     true
@@ -368,6 +372,7 @@ WORDS: Final = (
     | kruise.HOOKS.keys()
     | {NODE_ROLES, *ROLES, *(value for _, value in PAUSE_MARKS)}
     | EVENT_WORDS
+    | set(SWITCH_VALUES)
     | {"amd64", "arm64", "linux", "windows"}
     | {"ClusterIP", "ExternalName", "LoadBalancer", "NodePort"}
     | {"Cluster", "IPv4", "IPv6", "Local", "None"}

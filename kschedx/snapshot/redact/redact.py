@@ -28,13 +28,13 @@ from kschedx.api.policy import OF_STORAGE_CLASS
 from kschedx.api.quantity import HUGEPAGES, is_quantity
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.vertical_autoscaler import VpaUpdates
 from kschedx.api.volcano import TASK_ANNOTATION
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.ecosystem.event_phrases import only_phrases
 from kschedx.ecosystem.node_groups import CREATOR_LABEL
 from kschedx.ecosystem.node_kinds import kind_labels
-from kschedx.ecosystem.raised_requests import vpa_name_in, vpa_updates_by
 from kschedx.snapshot import custom_resources, kinds
 from kschedx.snapshot.admission.field_owners import deploy_tool_annotations, with_deploy_tool
 from kschedx.snapshot.allow_list import ANNOTATIONS, Rewriter, T, Text, fields_of_types
@@ -156,9 +156,16 @@ def _selector(names: Names, text: str) -> str:
     return ",".join("=".join(_label(names, k.strip(), v.strip())) for k, _, v in labels)
 
 
+def _vpa_updates(names: Names, text: str) -> str:
+    updates = VpaUpdates.parse(text)
+    return updates._replace(autoscaler=names.text(updates.autoscaler, "name")).text
+
+
 _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     Text.ANNOTATIONS: lambda names, values: {
-        key: _redact_value(names, ANNOTATIONS[key], value) for key, value in values.items()
+        key: _redact_value(names, ANNOTATIONS[key], value)
+        for key, value in values.items()
+        if key in ANNOTATIONS
     },
     Text.ATTRIBUTE: _attribute,
     Text.CAPACITIES: lambda names, quantities: {
@@ -202,6 +209,7 @@ _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     Text.QUANTITIES: lambda names, quantities: {
         _resource(names, resource): quantity for resource, quantity in quantities.items()
     },
+    Text.QUANTITY: lambda names, text: text,
     Text.REQUEST: lambda names, text: "/".join(
         names.text(part, "request") for part in text.split("/")
     ),
@@ -214,7 +222,7 @@ _CHANGES: Final[Mapping[Text, Callable[[Names, Any], Any]]] = {
     ),
     Text.VALUE: _value,
     Text.VERSION: _version,
-    Text.VPA_UPDATES: lambda names, text: vpa_updates_by(names.text(vpa_name_in(text), "name")),
+    Text.VPA_UPDATES: _vpa_updates,
     Text.WORDS: lambda names, text: ",".join(
         names.text(w.strip(), "word") for w in text.split(",")
     ),
@@ -290,6 +298,7 @@ class Redaction:
             version=plain.version,
             taken_at=plain.taken_at,
             redacted=True,
+            lacks_switches=plain.lacks_switches,
         )
         """The redacted snapshot, with the objects in their original order."""
 
@@ -358,8 +367,8 @@ def _pieces(text: str, known: Collection[bytes]) -> Iterator[str]:
     unescaped = text.replace('\\"', '"')
     if only_phrases(unescaped, with_names=False) == unescaped:
         return
-    if (autoscaler := vpa_name_in(text)) and text == vpa_updates_by(autoscaler):
-        yield from filterfalse(public_words.is_public, [autoscaler])
+    if (updates := VpaUpdates.parse(text)).autoscaler and text == updates.text:
+        yield from filterfalse(public_words.is_public, [updates.autoscaler])
         return
     if "device." in text:
         yield from filterfalse(public_words.is_public, selectors.names_and_texts(text))

@@ -9,7 +9,7 @@ import msgspec
 
 from kschedx.api.quantity import nano
 from kschedx.api.release import parse_release
-from kschedx.cluster.pod_creation import next_pod_of
+from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.files.load import apply_server_defaults, read_files
 from tests.judges.admission.mutations import INTERFACE, MAIN_RESOURCES, REQUIRED

@@ -15,7 +15,7 @@ from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.snapshot.files import decode, parts
 from kschedx.snapshot.files.load import read_files
-from kschedx.snapshot.node_writers import writers_of
+from kschedx.snapshot.managed_fields import writers_of
 from kschedx.snapshot.snapshot import Snapshot
 from tests.questions import ask
 from tests.simulate.clusters import deployment, node

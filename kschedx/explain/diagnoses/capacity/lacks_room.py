@@ -13,6 +13,7 @@ from kschedx.api.words import (
     few_names,
     format_count,
 )
+from kschedx.cluster.mutations.addition import tell_amount
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.units import Unit
@@ -143,6 +144,8 @@ def tell_request(resource: str, evidence: Evidence) -> Iterator[str]:
             f"The {resource} request comes from the pod's "
             f"spec.resources{instead if request.containers else ''}."
         )
+    elif added := tell_amount(evidence.attempt.pod, resource):
+        yield added
     elif origin is not None and not request.init_container:
         yield origin.sentence(unit)
     elif len(parts) > 1:

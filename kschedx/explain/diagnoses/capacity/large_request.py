@@ -6,6 +6,7 @@ from typing import Final, Self
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.quantity import CPU, MEMORY, PODS, amount, exact, show
 from kschedx.api.record import replace
+from kschedx.api.vertical_autoscaler import VpaUpdates, has_startup_boost
 from kschedx.api.words import agree, as_sentence, few_names, join_names
 from kschedx.cluster.ownership import (
     is_one_per_node,
@@ -14,7 +15,7 @@ from kschedx.cluster.ownership import (
     rollable_owner,
 )
 from kschedx.cluster.pod_view import PodView
-from kschedx.ecosystem.raised_requests import REQUEST_ANNOTATIONS, vpa_name_of
+from kschedx.ecosystem.injectors import request_annotation
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.capacity.lacks_room import (
     KUBELET_RESOURCES,
@@ -182,7 +183,7 @@ class PodTooLarge(LacksRoom):
         """
         pod, snapshot = evidence.pod, evidence.snapshot
         workload = rollable_owner(pod, snapshot)
-        if workload is None or vpa_name_of(pod) or self.requested <= self.usable:
+        if workload is None or VpaUpdates.of(pod).autoscaler or self.requested <= self.usable:
             return None
         running = [
             other
@@ -256,9 +257,10 @@ class PodTooLarge(LacksRoom):
 
 def _requests(pod: PodView, causes: Causes) -> Iterator[Remark]:
     short = {cause.resource for cause in causes.examples(InsufficientResource)}
-    autoscaler = vpa_name_of(pod.pod)
+    updates = VpaUpdates.of(pod.pod)
+    autoscaler, names = updates.autoscaler, [each.name for each in pod.pod.spec.containers]
     for resource in sorted(short):
-        if autoscaler:
+        if any(updates.has_set(pod.pod, name, resource) for name in names):
             yield remark(
                 "set-by-autoscaler",
                 f"maxAllowed in VerticalPodAutoscaler {autoscaler} limits what its pods request",
@@ -389,9 +391,13 @@ class RequestRaised(LacksRoom):
                 yield from [(replace(edit, replaces_default=True),)] if edit else []
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
+        if self.source == Source.VPA and self.resource == CPU and has_startup_boost(evidence.pod):
+            action = f"Lower startupBoost in VerticalPodAutoscaler {self.name}, and delete the pod"
+            note = "The boost is added after maxAllowed."
+            yield ManualStep(action, (note,), approach=Approach.CORRECT)
         if self.source != Source.INJECTED_CONTAINER:
             return
-        if annotation := REQUEST_ANNOTATIONS.get(self.name, {}).get(self.resource):
+        if annotation := request_annotation(self.name, self.resource):
             action = f"Lower the request of {self.name} with the pod annotation {annotation}"
             yield ManualStep(action, in_template=True, approach=Approach.CORRECT)
         else:

@@ -8,7 +8,7 @@ from kschedx.api.words import as_sentence, few_names, format_count
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.events import Reported
 from kschedx.cluster.names import object_name
-from kschedx.cluster.pod_creation import SecurityRefusal
+from kschedx.cluster.pod_creation import CreationRefusal, SecurityRefusal
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.reported_refusals import (
     KINDS,
@@ -95,6 +95,9 @@ class Refused(WorkloadDiagnosis):
 
     def story(self, evidence: Evidence) -> Iterator[Sentence]:
         yield from self.details(evidence)
+        replayed = cause_of(evidence, self.code)
+        if isinstance(replayed, CreationRefusal) and replayed.addition:
+            yield replayed.addition
         if self.holds_rollout(evidence):
             old = format_count(subject_of(evidence).state.existing, "pod")
             yield f"The rollout needs a new pod first, and keeps its {old} until then."

@@ -7,7 +7,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import without_nodes
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.story import describe_nodes, evidence_of
+from kschedx.simulate.scenarios.story import addition_sentences, describe_nodes, evidence_of
 
 
 def stays_pending(simulated: SimulatedMaintenance, live: LivePod) -> str:
@@ -46,6 +46,7 @@ def why_pending(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[str]
         yield f"{stays}: {diagnose(evidence).reason(evidence)}."
     else:
         yield f"{stays}."
+    yield from addition_sentences(evidence)
     if drained and evidence.funnel.causes(SkewTooLarge, groups):
         yield "Its spread rule still counts the cordoned node."
 

@@ -1,13 +1,11 @@
 """The admission webhooks that may refuse a drain's evictions. No snapshot shows their answers."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.core import Namespace
-from kschedx.api.meta import LabelSelector
 from kschedx.api.record import replace
-from kschedx.api.selectors import SelectorError, parse
-from kschedx.api.webhooks import ValidatingWebhook, ValidatingWebhookConfiguration
+from kschedx.api.webhooks import ValidatingWebhookConfiguration, Webhook
 from kschedx.api.words import agree, few_names
 from kschedx.ecosystem.operator_budgets import EVICTION_WEBHOOKS
 from kschedx.simulate.live_pod import LivePod
@@ -30,31 +28,20 @@ def eviction_webhooks(world: World, *, general: bool = False) -> dict[str, list[
     return {name: asked[name] for name in sorted(asked) if asked[name]}
 
 
-def _rule_kinds(hook: ValidatingWebhook) -> Iterator[bool]:
+def _rule_kinds(hook: Webhook) -> Iterator[bool]:
     """Yield for each rule that matches evictions whether it is a general one."""
-    for rule in (rule for rule in hook.rules if {"CREATE", "*"}.intersection(rule.operations)):
+    for rule in (rule for rule in hook.rules if rule.has_creations):
         if _EVICTION in rule.resources:
             yield "*" in rule.resources
         elif _WILDCARDS.intersection(rule.resources):
             yield True
 
 
-def _is_asked(hook: ValidatingWebhook, live: LivePod, world: World) -> bool:
+def _is_asked(hook: Webhook, live: LivePod, world: World) -> bool:
     namespace = world.snapshot.get(Namespace, live.pod.namespace)
     label = EVICTION_WEBHOOKS.get(hook.name)
-    return (
-        (label is None or label in live.pod.labels.items())
-        and (namespace is None or _matches(hook.namespace_selector, namespace.metadata.labels))
-        # The object of the request is the Eviction, which does not have the pod's labels.
-        and _matches(hook.object_selector, {})
-    )
-
-
-def _matches(selector: LabelSelector | None, labels: Mapping[str, str]) -> bool:
-    try:
-        return selector is None or parse(selector).matches(labels)
-    except SelectorError:
-        return True
+    # The object of the request is the Eviction, which does not have the pod's labels.
+    return (label is None or label in live.pod.labels.items()) and hook.selects(namespace, {})
 
 
 def with_webhooks(told: Story, world: World, *, completes: bool) -> Story:

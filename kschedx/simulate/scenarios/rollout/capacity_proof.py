@@ -25,14 +25,18 @@ from kschedx.api.record import Record
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.attachments import disks_of
+from kschedx.cluster.mutations.addition import additions_of
+from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.template_differences import placement_rules
 from kschedx.engine.causes.cause import Outcome
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import why_not_simulated
+from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.rollout.new_pods import ExtraPods
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
@@ -108,6 +112,8 @@ class CapacityProof:
             return False
         if any(self._refusals.of(item, self._admission)) or self._actors.doubt(owner):
             return False
+        if not self._admits_alike(item, pods):
+            return False
         by_node: dict[str, list[PodView]] = {}
         for live in pods:
             by_node.setdefault(live.node, []).append(live.view)
@@ -121,6 +127,15 @@ class CapacityProof:
                 self._keeps_capacity(name, node_pods, rivals) for name, node_pods in by_node.items()
             )
             and self._can_surge(item.surge_pods, pods[0].view)
+        )
+
+    def _admits_alike(self, item: Rollable, pods: Sequence[LivePod]) -> bool:
+        """Return whether admission leaves the next pod with the requests and rules of the old."""
+        new = self._cluster.view(next_pod_of(item, self._admission))
+        rules = set(placement_rules(new.pod))
+        return not additions_of(new.pod) or all(
+            live.view.requests == new.requests and rules <= set(placement_rules(live.pod))
+            for live in pods
         )
 
     def _keeps_capacity(

@@ -303,10 +303,10 @@ class RolloutTeller:
             why = f"{stays} although it fits a node, because nothing makes the scheduler retry it."
             return Story(f"{name} is not scheduled", (why, self._wait()))
         found = story.cause_of(evidence)
-        cause, main = found.text, found.main_clause
+        cause, main, added = found.text, found.main_clause, story.addition_sentences(evidence)
         if not story.fits_headline(cause):
             short = main if story.fits_headline(main) else f"no node can take {name}"
-            return Story(short, (f"{stays}: {cause}.", self._wait()))
+            return Story(short, (f"{stays}: {cause}.", *added, self._wait()))
         left = evidence.funnel.left
         if (
             len(left) == 1
@@ -319,7 +319,7 @@ class RolloutTeller:
             sentences = [f"{stays}."]
         else:
             sentences = [f"{stays}: {story.describe_nodes(left, evidence)}."]
-        sentences.append(self._wait())
+        sentences += (*added, self._wait())
         if old := next((each for each in self._rollout.not_ready if each.terminating), None):
             sentences.append(f"{self._subject(old)} {story.why_not_removed(self._world, old)}.")
         return Story(cause, tuple(sentences))

@@ -1,0 +1,207 @@
+"""Addition: one change that admission makes to a simulated pod, with its source and its words."""
+
+import enum
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Final
+
+from kschedx.api.meta import Struct
+from kschedx.api.pod import Container, Pod, ResourceRequirements
+from kschedx.api.quantity import CPU, MEMORY, show
+from kschedx.api.record import replace
+from kschedx.api.words import agree, few_names, noun_and_names
+from kschedx.cluster.accounting import in_units, pod_limits, pod_requests
+from kschedx.cluster.mutations.mutation import containers_of
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.template_differences import placement_rules
+from kschedx.cluster.units import Unit
+from kschedx.snapshot.snapshot import decode_annotation
+
+ADDITIONS: Final = "kschedx.io/additions"
+"""The annotation in which a simulated pod carries its additions, as JSON."""
+
+
+class AdditionSource(enum.Enum):
+    """The evidence for an addition."""
+
+    POD = "pod"
+    """The workload's own newest pod has it."""
+    VPA = "vpa"
+    REFUSAL = "refusal"
+    """A quota's refusal of the workload's pods names the amount."""
+    NAMESPACE = "namespace"
+    NEIGHBOUR = "neighbour"
+    """The pods of another workload have it."""
+    INJECTOR = "injector"
+    """The table of injectors has it."""
+    VPA_MINIMUM = "vpa-minimum"
+    """A VerticalPodAutoscaler has no recommendation yet, and cannot make a lower one."""
+    UNKNOWN = "unknown"
+    """The template changes something that admission reacts to, and no pod shows the result."""
+
+
+_ASSUMED: Final = (
+    AdditionSource.NEIGHBOUR,
+    AdditionSource.INJECTOR,
+    AdditionSource.VPA_MINIMUM,
+    AdditionSource.UNKNOWN,
+)
+
+
+class Addition(Struct, frozen=True):
+    """An injected container, the changed resources of a container, or a placement rule."""
+
+    source: AdditionSource
+    name: str
+    """The name of the source, such as a pod's, an injector's or "Deployment web"."""
+    container: str = ""
+    written: ResourceRequirements | None = None
+    """The container's resources without the change; None if the container is injected."""
+    rule: str = ""
+    """The rule in words, such as "nodeSelector for disk"."""
+
+    @property
+    def is_assumed(self) -> bool:
+        return self.source in _ASSUMED
+
+    @property
+    def is_injected(self) -> bool:
+        return bool(self.container) and self.written is None
+
+
+def additions_of(pod: Pod) -> tuple[Addition, ...]:
+    """Return what admission has added to a simulated pod. A pod of the cluster has no such list."""
+    if ADDITIONS not in pod.metadata.annotations:
+        return ()
+    return decode_annotation(pod, ADDITIONS, tuple[Addition, ...]) or ()
+
+
+def without_additions(pod: Pod, additions: Sequence[Addition]) -> Pod:
+    """Return the pod without these injected containers and changed resources."""
+    injected = {addition.container for addition in additions if addition.is_injected}
+    written = {each.container: each.written for each in reversed(additions) if each.written}
+
+    def restored(containers: tuple[Container, ...]) -> tuple[Container, ...]:
+        kept = (container for container in containers if container.name not in injected)
+        return tuple(replace(c, resources=written.get(c.name, c.resources)) for c in kept)
+
+    spec = pod.spec
+    return pod.with_spec(
+        containers=restored(spec.containers), init_containers=restored(spec.init_containers)
+    )
+
+
+def changes_additions(before: Pod, after: Pod) -> bool:
+    """Return whether an edit changes what admission adds, which no edit of the template can do."""
+    additions = additions_of(before)
+    names = {addition.container for addition in additions}
+    words = {addition.rule for addition in additions}
+
+    def added_parts(pod: Pod) -> object:
+        containers = [container for container in containers_of(pod.spec) if container.name in names]
+        return containers, [rule for rule in placement_rules(pod) if rule.words in words]
+
+    return bool(additions) and added_parts(before) != added_parts(after)
+
+
+def tell_amount(view: PodView, resource: str) -> str:
+    """Return a sentence on what admission adds to a request of a new pod; empty if nothing.
+
+    `resource` may have the prefix "requests." or "limits.", as in a quota.
+    """
+    is_limit = resource.startswith("limits.")
+    name = resource.removeprefix("limits.").removeprefix("requests.")
+
+    def total(pod: Pod) -> int:
+        accounting = view.accounting
+        if is_limit:
+            return in_units(pod_limits(pod, accounting)).get(name, 0)
+        return in_units(pod_requests(pod, accounting, use_status=False)).get(name, 0)
+
+    additions, whole = additions_of(view.pod), total(view.pod)
+    deciding = [each for each in additions if total(without_additions(view.pod, [each])) != whole]
+    if not deciding:
+        return ""
+    first = min(deciding, key=lambda addition: addition.is_injected)
+    what = f"{name} {'limit' if is_limit else 'request'}"
+    if not first.is_injected:
+        written = total(without_additions(view.pod, [first]))
+        unit = Unit.of(name, whole, [written])
+        amounts = f"{unit.number(whole, needed=True)} instead of {unit.number(written)}"
+        return f"The {what} of a new pod is {amounts}{_because(first)}."
+    injected = [addition for addition in additions if addition.is_injected]
+    added = show(name, whole - total(without_additions(view.pod, injected)))
+    names = noun_and_names("container", [addition.container for addition in deciding])
+    adds = f"{agree(len(deciding), 'adds', 'add')} {added} to the {what}"
+    return f"The injected {names} {adds}{_because(first)}."
+
+
+def tell_container(pod: Pod, container: str) -> str:
+    """Return a sentence if a container of a new pod is not as its template has it; else empty."""
+    for addition in additions_of(pod):
+        if addition.container == container:
+            what = "is injected" if addition.is_injected else "gets other resources"
+            return f"Container {container} {what}{_because(addition)}."
+    return ""
+
+
+def tell_rule(addition: Addition) -> str:
+    """Return a sentence on a placement rule that a new pod gets."""
+    return f"A new pod gets a {addition.rule} that its template lacks{_because(addition)}."
+
+
+def _because(addition: Addition) -> str:
+    """Return the end of a sentence that names the source. An assumption is stated apart."""
+    match addition.source:
+        case AdditionSource.POD:
+            return ", as in the pods that exist now"
+        case AdditionSource.VPA | AdditionSource.VPA_MINIMUM:
+            return f", because of VerticalPodAutoscaler {addition.name}"
+        case AdditionSource.REFUSAL:
+            return ", as its controller reports"
+        case AdditionSource.NAMESPACE:
+            return f", because of the namespace's annotation {addition.name}"
+    return ""
+
+
+def assumptions_on(pods: Iterable[Pod], *, assumed: bool) -> Iterator[str]:
+    """Yield clauses on the additions of new pods: those that are `assumed`, or else the others."""
+    clauses: dict[str, None] = {}
+    for pod in pods:
+        by_source: dict[tuple[AdditionSource, str], list[Addition]] = {}
+        for addition in additions_of(pod):
+            if addition.is_assumed == assumed:
+                by_source.setdefault((addition.source, addition.name), []).append(addition)
+        clauses |= dict.fromkeys(_clause(additions, pod) for additions in by_source.values())
+    yield from clauses
+
+
+def _clause(additions: Sequence[Addition], pod: Pod) -> str:
+    source, name = additions[0].source, additions[0].name
+    if source is AdditionSource.UNKNOWN:
+        return name
+    containers = {container.name: container for container in containers_of(pod.spec)}
+    steps = {container.name for container in pod.spec.init_containers if not container.restartable}
+    # An injected init container rarely decides anything beside a sidecar.
+    shown = [each for each in additions if each.container not in steps] or additions
+    what = few_names([_in_words(addition, containers) for addition in shown])
+    evidence = {
+        AdditionSource.POD: f"as pod {name} has",
+        AdditionSource.VPA: f"from VerticalPodAutoscaler {name}",
+        AdditionSource.REFUSAL: "as their controller reports",
+        AdditionSource.NAMESPACE: f"from the namespace's annotation {name}",
+        AdditionSource.NEIGHBOUR: f"as those of {name} do",
+        AdditionSource.INJECTOR: f"from {name}",
+        AdditionSource.VPA_MINIMUM: f"the minimum of VerticalPodAutoscaler {name}",
+    }[source]
+    return f"new pods get {what}, {evidence}"
+
+
+def _in_words(addition: Addition, containers: dict[str, Container]) -> str:
+    if addition.rule:
+        return f"a {addition.rule}"
+    container = containers.get(addition.container, Container())
+    requests = container.resources.requests
+    amounts = " and ".join(f"{requests[name]} {name}" for name in (CPU, MEMORY) if name in requests)
+    if addition.is_injected:
+        return f"{container.name} with {amounts or 'no requests'}"
+    return f"{amounts or 'other resources'} for container {container.name}"

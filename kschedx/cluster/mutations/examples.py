@@ -1,0 +1,209 @@
+"""Examples: the existing pods from which a new pod's additions are learnt."""
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Sequence
+from functools import cache
+from typing import Any, Final
+
+from kschedx.cluster.ownership import pods_in_namespace
+from kschedx.api.selectors import may_match
+from kschedx.api.caching import cached_for_last
+from kschedx.api.core import Namespace
+from kschedx.api.meta import ObjectMeta
+from kschedx.api.pod import Pod
+from kschedx.api.record import cached_property, replace
+from kschedx.api.webhooks import MutatingAdmissionPolicy, MutatingWebhookConfiguration
+from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.mutations.example import Example, stored_workload, workload_of
+from kschedx.cluster.mutations.mutation import POD_RULES, Mutation, containers_of
+from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.ecosystem.injectors import INJECTOR_OF, Injector, is_unlisted_switch
+from kschedx.snapshot.snapshot import Snapshot
+
+Marks = frozenset[tuple[str, str]]
+"""Labels and annotations, as pairs of a key and a value."""
+_NOTHING_READ: Final = Snapshot()
+
+
+class Examples:
+    """The pods of the cluster as it was read. An example is worked out when it is first needed."""
+
+    def __init__(self, snapshot: Snapshot) -> None:
+        self.snapshot = snapshot
+        self.of_workload = cache(self._of_workload)
+        self._workloads_in = cache(self._find_workloads)
+        self._neighbour = cache(self._find_neighbour)
+        self._models: dict[str, Example | None] = {}
+
+    def _find_workloads(self, namespace: str) -> Mapping[Owner, Sequence[Pod]]:
+        """Return the pods of each workload in a namespace, the newest first."""
+        found = defaultdict[Owner, list[Pod]](list)
+        for pod in sorted(pods_in_namespace(self.snapshot, namespace), key=_age, reverse=True):
+            if (workload := workload_of(pod, self.snapshot)) is not None:
+                found[workload].append(pod)
+        return dict(found)
+
+    def _of_workload(self, workload: Owner) -> Example | None:
+        pods = self._workloads_in(workload.namespace).get(workload)
+        return Example.of(workload, pods, self.snapshot) if pods else None
+
+    def creator_for(self, workload: Owner) -> Workload | None:
+        """Return what creates the workload's new pods: itself, or its newest ReplicaSet."""
+        return self._newest_sets.get(workload) or stored_workload(workload, self.snapshot)
+
+    @cached_property
+    def _newest_sets(self) -> Mapping[Owner | None, ReplicaSet]:
+        wanted = (item for item in self.snapshot.all(ReplicaSet).values() if item.replicas)
+        by_age = sorted(wanted, key=lambda item: item.metadata.creation_timestamp or "")
+        return {owner_of(item.metadata): item for item in by_age}
+
+    def for_pod(self, pod: Pod, workload: Owner | None) -> list[Example]:
+        """Return the examples for a workload's new pod. Usually that is its own newest pod."""
+        if workload is None or workload not in self._workloads_in(pod.namespace):
+            return self._neighbours(pod)
+        if (example := self.of_workload(workload)) is None:
+            return []
+        if self.changed_switches(example, pod):
+            return self._neighbours(pod) or [example]
+        # A webhook that is newer than all its pods may show in those of another workload.
+        since = max((created for _, created in mutators_of(pod, self.snapshot)), default="")
+        is_older = "" < (example.pod.metadata.creation_timestamp or "") < since
+        return [example, *(self._neighbours(pod, since) if is_older else ())]
+
+    def _neighbours(self, pod: Pod, since: str = "") -> list[Example]:
+        """Return the best neighbour that is not older than `since`, if there is one."""
+        example = self._neighbour(pod.namespace, _marks(pod.metadata), since)
+        return [_adapted_to(example, pod)] if example else []
+
+    def changed_switches(self, example: Example, pod: Pod) -> list[str]:
+        """Return the switches of unlisted injectors in which a pod differs from an example."""
+        before, after = example.template.metadata, pod.metadata
+        if self.snapshot.lacks_switches:
+            before, after = replace(before, annotations={}), replace(after, annotations={})
+        return sorted({key for key, _ in _switches(_marks(before)) ^ _switches(_marks(after))})
+
+    def _find_neighbour(self, namespace: str, marks: Marks, since: str) -> Example | None:
+        """Return the example of the workload with the same switches that is most alike.
+
+        A mutation that only one of several neighbours has was probably meant for that one.
+        """
+        examples = filter(None, map(self.of_workload, self._workloads_in(namespace)))
+        alike = [
+            replace(example, mutation=_for_others(example.mutation))
+            for example in examples
+            if _switches(_marks(example.template.metadata)) == _switches(marks)
+            if (example.pod.metadata.creation_timestamp or "") >= since
+        ]
+        shared = [len(marks & _marks(example.template.metadata)) for example in alike]
+        best = [each for each, count in zip(alike, shared, strict=True) if count == max(shared)]
+        kinds = [_outline(example.mutation) for example in best]
+        common = (each for each, kind in zip(best, kinds, strict=True) if kinds.count(kind) > 1)
+        return next(common, best[0] if best else None)
+
+    def model_of(self, injector: Injector) -> Example | None:
+        """Return the newest example with this injector's containers at their default size."""
+        if injector.product not in self._models:
+            self._models[injector.product] = self._find_model(injector)
+        return self._models[injector.product]
+
+    def _find_model(self, injector: Injector) -> Example | None:
+        for pod in sorted(self._with_sidecars.get(injector.product, ()), key=_age, reverse=True):
+            workload = workload_of(pod, self.snapshot)
+            example = self.of_workload(workload) if workload is not None else None
+            if example and example.injected_by(injector) and not self._overrides(injector, example):
+                return example
+        return None
+
+    def _overrides(self, injector: Injector, example: Example) -> bool:
+        namespace = self.snapshot.get(Namespace, example.pod.namespace) or Namespace()
+        keys = {*example.template.metadata.annotations, *namespace.metadata.annotations}
+        settings = (*injector.overrides.values(), *(each.unless[0] for each in injector.sidecars))
+        return not keys.isdisjoint(settings)
+
+    @cached_property
+    def _with_sidecars(self) -> Mapping[str, Sequence[Pod]]:
+        """The pods that have a well-known container, by its injector's product."""
+        found = defaultdict[str, list[Pod]](list)
+        for pod in self.snapshot.all(Pod).values():
+            names = (container.name for container in containers_of(pod.spec))
+            for product in {INJECTOR_OF[name].product for name in names if name in INJECTOR_OF}:
+                found[product].append(pod)
+        return found
+
+    def may_run(self, injector: Injector) -> bool:
+        """Return False if neither a pod nor a webhook of the cluster shows the injector."""
+        configurations = self.snapshot.all(MutatingWebhookConfiguration).values()
+        names = (webhook.name for item in configurations for webhook in item.webhooks)
+        return (
+            not self.snapshot.read(MutatingWebhookConfiguration)
+            or any(name.endswith(injector.domain) for name in names)
+            or injector.product in self._with_sidecars
+        )
+
+
+_examples: Final = cached_for_last(Examples)
+
+
+def examples_in(snapshot: Snapshot) -> Examples:
+    """Return the examples of the cluster as it was read, whatever has been simulated since."""
+    return _examples(snapshot.as_read or _NOTHING_READ)
+
+
+def mutators_of(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, str]]:
+    """Yield the name and creation time of each webhook and policy that may change a new pod."""
+    namespace = snapshot.get(Namespace, pod.namespace)
+    mutators: list[MutatingWebhookConfiguration | MutatingAdmissionPolicy] = [
+        *snapshot.all(MutatingWebhookConfiguration).values(),
+        *snapshot.all(MutatingAdmissionPolicy).values(),
+    ]
+    for item in mutators:
+        for webhook in item.webhooks:
+            if webhook.sees_new_pods and webhook.selects(namespace, pod.labels):
+                yield webhook.name, item.metadata.creation_timestamp or ""
+
+
+def _age(pod: Pod) -> tuple[str, int, str]:
+    """Return a key by which pods sort from old to new. Many are created in the same second."""
+    return pod.metadata.creation_timestamp or "", len(containers_of(pod.spec)), pod.name
+
+
+def _marks(metadata: ObjectMeta) -> Marks:
+    """Return the labels and annotations that may select a pod. A revision's hash does not."""
+    pairs = (*metadata.labels.items(), *metadata.annotations.items())
+    return frozenset(
+        pair for pair in pairs if not pair[0].endswith(("-hash", "pod-name", "-index"))
+    )
+
+
+def _switches(marks: Marks) -> Marks:
+    return frozenset(pair for pair in marks if is_unlisted_switch(*pair))
+
+
+def _for_others(mutation: Mutation) -> Mutation:
+    """Return the part of a mutation that does not depend on the workload's name or history."""
+    amounts = tuple(change for change in mutation.amounts if not change.autoscaler)
+    return replace(mutation.without_lists(["claims"]), amounts=amounts)
+
+
+def _adapted_to(example: Example, pod: Pod) -> Example:
+    """Return a neighbour's example with the pod's container names, and no rule about itself."""
+    pairs = zip(example.template.spec.containers, pod.spec.containers, strict=False)
+    names = {theirs.name: ours.name for theirs, ours in pairs}
+    amounts = (c._replace(container=names.get(c.container, "")) for c in example.mutation.amounts)
+
+    def is_general(rule: Any) -> bool:
+        selector = getattr(rule, "pod_affinity_term", rule).label_selector
+        return may_match(selector, pod.labels) or not may_match(selector, example.pod.labels)
+
+    added = {
+        name: tuple(filter(is_general, rules)) if name in POD_RULES else rules
+        for name, rules in example.mutation.added.items()
+    }
+    mutation = replace(example.mutation, amounts=tuple(amounts), added=added)
+    return replace(example, mutation=mutation)
+
+
+def _outline(mutation: Mutation) -> object:
+    names = [each.container.name for each in mutation.injected]
+    return names, [each.actual for each in (*mutation.fields, *mutation.selectors)], mutation.added

@@ -1,0 +1,197 @@
+"""Every command simulates the pod as it is admitted, and names an addition where it decides."""
+
+import json
+
+import pytest
+
+from tests.cluster.mutations.objects import (
+    as_list,
+    container,
+    deployment,
+    manifest,
+    namespace,
+    node,
+    owned,
+    pod,
+    running,
+    stored,
+    template,
+    vpa,
+    webhook,
+)
+from tests.questions import ask
+
+PROXY = {"sidecars": [container("istio-proxy", "500m")]}
+ADDS = "The injected container istio-proxy adds 500m to the cpu request"
+ISTIO = namespace({"istio-injection": "enabled"})
+MESH = [ISTIO, node("n1"), *running(template(), PROXY, PROXY)]
+
+
+@pytest.fixture
+def answer(tmp_path, monkeypatch):
+    """A function that asks about a cluster. `new` is written to new.json."""
+    monkeypatch.chdir(tmp_path)
+
+    def run(objects, command, new=()):
+        (tmp_path / "cluster.json").write_text(as_list(objects))
+        (tmp_path / "new.json").write_text(as_list(map(manifest, new)))
+        source = () if " -f " in command or "--no-cluster" in command else ("-f", "cluster.json")
+        code, out, err = ask(*command.split(), *source, *(["--complete"] if source else []))
+        return code, " ".join((out + err).split())
+
+    return run
+
+
+def test_restart_lacks_room_for_the_sidecar(answer):
+    code, text = answer(MESH, "simulate-upgrade deploy/web -n shop")
+
+    assert (code, text.count(ADDS)) == (1, 1)
+
+
+def test_addition_that_decides_nothing_is_only_in_the_details(answer):
+    objects = [*MESH, node("n2"), webhook("audit.example.com")]
+
+    assert "istio" not in answer(objects, "simulate-upgrade deploy/web -n shop")[1]
+    _, details = answer(objects, "simulate-upgrade deploy/web -n shop --details")
+    assert "new pods get istio-proxy with 500m cpu, as pod web-abc-1 has" in details
+    assert "new pods get no other change from audit.example.com" in details
+
+
+def test_new_image_is_not_proved_with_the_old_pods(answer):
+    objects = [ISTIO, webhook("a.istio.io"), node("n1", "3"), *running(template(), {}, {})]
+    new = deployment(template(containers=[container("app", "1") | {"image": "app:2"}]), 2)
+
+    assert answer(objects, "check new.json", [new])[0] == 1
+
+
+def test_drain_lacks_room_for_the_sidecar(answer):
+    _, text = answer([*MESH, node("n2", "2200m")], "simulate-drain n1")
+
+    assert "a pod of Deployment shop/web would stay Pending" in text
+    assert ADDS in text
+
+
+def test_quota_is_raised_for_the_sidecars_too(answer):
+    quota = stored("ResourceQuota", "team", spec={"hard": {"requests.cpu": "3"}})
+    objects = [ISTIO, node("n1", "64"), quota, *running(template(), PROXY, PROXY)]
+    objects[3]["spec"]["replicas"] = objects[4]["spec"]["replicas"] = 4
+
+    _, text = answer(objects, "why deploy/web -n shop")
+
+    assert ADDS in text
+    assert "Raise requests.cpu to 6 " in text
+
+
+def test_quota_refuses_a_sidecar_without_requests(answer):
+    quota = stored("ResourceQuota", "team", spec={"hard": {"requests.cpu": "30"}})
+    new = deployment(template(annotations={"dapr.io/enabled": "true"}))
+
+    code, text = answer([namespace(), node("n1"), quota], "check new.json", [new])
+
+    assert code == 1
+    assert "Container daprd is injected." in text
+
+
+def test_new_node_has_the_real_pod_of_a_daemon_set(answer):
+    written = template("agent", "100m")
+    spec = {"selector": {"matchLabels": {"app": "agent"}}, "template": written}
+    agent = stored("DaemonSet", "agent", "apps/v1", spec=spec)
+    waiting = running(template(cpu="2"), *[{"nodeName": ""}] * 3)
+    for each in waiting[2:]:
+        each["status"] = {"phase": "Pending"}
+    raised = pod(written, agent, containers=[container("app", "1500m")])
+    objects = [node("n1", "4200m"), agent, raised, *running(template("api"), {}), *waiting]
+
+    assert "Add 3 nodes" in answer(objects, "why deploy/web -n shop")[1]
+
+
+def test_large_request_that_the_autoscaler_lowers_is_no_error(answer):
+    objects, new = [node("n1"), *running(template(), {})], [deployment(template(cpu="64"))]
+
+    assert answer(objects, "check new.json", new)[0] == 1
+    assert answer([*objects, vpa("500m")], "check new.json", new)[0] == 0
+
+
+def test_autoscaler_in_the_manifests_keeps_its_recommendation(answer):
+    objects = [node("n1"), vpa("8", maxAllowed={"cpu": "1"}), *running(template(), {})]
+    new = [deployment(template(cpu="2")), vpa()]
+
+    code, text = answer(objects, "check new.json", new)
+
+    assert code == 1
+    assert "because of VerticalPodAutoscaler web" in text
+
+
+def test_cap_of_an_autoscaler_has_a_command(answer):
+    updated = {"vpaUpdates": "Pod resources updated by web: container 0: cpu request"}
+    large = {"containers": [container("app", "6")], "annotations": updated, "nodeName": ""}
+    objects = [node("n1"), vpa("6"), *running(template(), large)]
+    objects[-1]["status"] = {"phase": "Pending"}
+
+    _, text = answer(objects, "why deploy/web -n shop --fix 1")
+
+    assert "kubectl patch verticalpodautoscaler/web -n shop" in text
+    assert '{"containerName":"app","maxAllowed":{"cpu":"4"}}' in text
+
+
+def test_next_run_of_a_cron_job_is_like_the_last(answer):
+    written = template("report", restartPolicy="Never")
+    spec = {"schedule": "0 * * * *", "jobTemplate": {"spec": {"template": written}}}
+    cron = stored("CronJob", "report", "batch/v1", spec=spec)
+    job = owned(stored("Job", "report-1", "batch/v1", spec={"template": written}), cron)
+    ended = pod(written, job, initContainers=[container("fetch", "8")])
+    ended["status"] = {"phase": "Succeeded"}
+    job["status"] = {"succeeded": 1, "conditions": [{"type": "Complete", "status": "True"}]}
+
+    code, text = answer([node("n1"), cron, job, ended], "check new.json", [cron])
+
+    assert code == 1
+    assert "assumes" not in text
+
+
+def test_table_is_an_assumption_without_a_cluster(answer):
+    new = [deployment(template(annotations={"vault.hashicorp.com/agent-inject": "true"}))]
+
+    code, text = answer([], "check new.json --no-cluster", new)
+
+    assert code == 0
+    assert "assumes that new pods get vault-agent with 250m cpu and 64Mi memory" in text
+
+
+def test_new_policy_in_the_manifests_is_not_checked(answer):
+    rules = [{"operations": ["CREATE"], "resources": ["pods"]}]
+    spec = {"matchConstraints": {"resourceRules": rules}}
+    policy = stored("MutatingAdmissionPolicy", "m", "admissionregistration.k8s.io/v1", spec=spec)
+    new, command = [deployment(template()), policy], "check new.json --fail-on not-checked"
+
+    assert answer([node("n1")], command, new)[0] == 1
+    assert answer([node("n1"), policy], command, new)[0] == 0
+
+
+@pytest.mark.parametrize("options", ["", " --redact"])
+def test_snapshot_keeps_switches_and_autoscalers(answer, options):
+    written = template(annotations={"sidecar.istio.io/proxyCPU": "700m"})
+    objects = [ISTIO, webhook("a.istio.io"), node("n1"), vpa("2"), *running(written, {})]
+    objects += running(template("api", "500m"), PROXY)
+    answer(objects, f"snapshot saved.json{options}")
+
+    _, text = answer(objects, "simulate-upgrade --all -A -o json -f saved.json")
+
+    assert sorted(each["outcome"] for each in json.loads(text)["rollouts"]) == [
+        "completes",
+        "deadlock",
+    ]
+
+
+def test_switch_that_an_older_snapshot_lacks_starts_no_rollout(answer, tmp_path):
+    written = template(annotations={"sidecar.istio.io/inject": "false"})
+    objects = [ISTIO, webhook("a.istio.io"), node("n1", "2"), *running(written, {}, {})]
+    answer(objects, "snapshot saved.json")
+    saved = json.loads((tmp_path / "saved.json").read_text())
+    del saved["metadata"]["annotations"]["kschedx.io/switches"]
+    older = json.dumps(saved).replace('"sidecar.istio.io/inject": "false"', "")
+    (tmp_path / "saved.json").write_text(older)
+
+    _, text = answer(objects, "check new.json -o json -f saved.json", [deployment(written, 2)])
+
+    assert [each["change"] for each in json.loads(text)["checked"]] == ["same"]

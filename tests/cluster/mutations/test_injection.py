@@ -1,0 +1,116 @@
+"""The table of injectors applies where no pod shows the result of a switch."""
+
+import pytest
+
+from kschedx.cluster.mutations.addition import additions_of
+from tests.cluster.mutations.objects import (
+    container,
+    cpu_of,
+    deployment,
+    namespace,
+    native,
+    next_pod,
+    running,
+    template,
+    webhook,
+)
+
+ISTIO = namespace({"istio-injection": "enabled"})
+VAULT = "vault.hashicorp.com/agent-"
+MESHED = {"sidecars": [container("istio-proxy", "40m")]}
+NEW_WORKLOADS = {
+    "no switch": (namespace(), {}, {}),
+    "Istio": (ISTIO, {}, {"istio-init": "100m", "istio-proxy": "100m"}),
+    "Istio, turned off": (ISTIO, {"labels": {"sidecar.istio.io/inject": "false"}}, {}),
+    "Istio, host network": (ISTIO, {"hostNetwork": True}, {}),
+    "Istio, a limit becomes the request": (
+        ISTIO,
+        {"annotations": {"sidecar.istio.io/proxyCPULimit": "3"}},
+        {"istio-init": "3", "istio-proxy": "3"},
+    ),
+    "Istio, no quantity": (
+        ISTIO,
+        {"annotations": {"sidecar.istio.io/proxyCPU": "much"}},
+        {"istio-init": None, "istio-proxy": None},
+    ),
+    "Linkerd, by the namespace": (
+        namespace(
+            annotations={"linkerd.io/inject": "enabled", "config.linkerd.io/proxy-cpu-request": "1"}
+        ),
+        {},
+        {"linkerd-init": "1", "linkerd-proxy": "1"},
+    ),
+    "Vault": (
+        namespace(),
+        {"annotations": {f"{VAULT}inject": "true"}},
+        {"vault-agent-init": "250m", "vault-agent": "250m"},
+    ),
+    "Vault, without a sidecar": (
+        namespace(),
+        {"annotations": {f"{VAULT}inject": "true", f"{VAULT}pre-populate-only": "true"}},
+        {"vault-agent-init": "250m"},
+    ),
+    "Dapr": (namespace(), {"annotations": {"dapr.io/enabled": "true"}}, {"daprd": None}),
+}
+
+
+@pytest.mark.parametrize("case", NEW_WORKLOADS)
+def test_new_workload_gets_the_defaults(case):
+    place, settings, injected = NEW_WORKLOADS[case]
+
+    made = next_pod(deployment(template(**settings)), [place])
+
+    assert cpu_of(made) == {"app": "1", **injected}
+    assert all(addition.is_assumed for addition in additions_of(made))
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ({}, {"app": "1", "istio-proxy": "40m"}),
+        ({"labels": {"sidecar.istio.io/inject": "false"}}, {"app": "1"}),
+        ({"annotations": {"sidecar.istio.io/proxyCPU": "2"}}, {"app": "1", "istio-proxy": "2"}),
+    ],
+)
+def test_manifest_changes_the_sidecar_of_running_pods(settings, expected):
+    made = next_pod(deployment(template(**settings)), [ISTIO, *running(template(), MESHED)])
+
+    assert cpu_of(made) == expected
+
+
+def test_removed_override_gives_the_defaults_of_the_installation():
+    raised = template(annotations={"sidecar.istio.io/proxyCPU": "2"})
+    objects = [
+        *running(raised, {"sidecars": [container("istio-proxy", "2")]}),
+        *running(template("api"), MESHED),
+    ]
+
+    assert cpu_of(next_pod(deployment(template()), [ISTIO, *objects]))["istio-proxy"] == "40m"
+
+
+@pytest.mark.parametrize(
+    ("others", "proxy"),
+    [
+        ([], None),
+        ([webhook("namespace.sidecar-injector.istio.io")], "100m"),
+        (running(template("api"), {"initContainers": [native("istio-proxy", "40m")]}), "40m"),
+    ],
+)
+def test_pod_that_is_older_than_the_switch_gets_the_sidecar_if_the_injector_runs(others, proxy):
+    objects = [*running(template(), {}), ISTIO, *others]
+
+    assert cpu_of(next_pod(objects[0], objects)).get("istio-proxy") == proxy
+
+
+def test_gateway_keeps_its_own_proxy():
+    written = template(containers=[container("istio-proxy", "2")])
+
+    assert cpu_of(next_pod(deployment(written), [ISTIO])) == {"istio-proxy": "2"}
+
+
+def test_openshift_adds_the_selector_of_the_namespace():
+    place = namespace(annotations={"openshift.io/node-selector": "tier=a, disk=ssd"})
+
+    made = next_pod(deployment(template()), [place])
+
+    assert made.spec.node_selector == {"tier": "a", "disk": "ssd"}
