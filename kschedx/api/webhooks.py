@@ -5,9 +5,8 @@ Upstream: api/admissionregistration/v1 (v1.35.4).
 
 from collections.abc import Mapping
 
-from kschedx.api.selectors import may_match
 from kschedx.api.meta import LabelSelector, Object, Struct
-from kschedx.api.selectors import SelectorError, parse
+from kschedx.api.selectors import may_match
 
 
 class WebhookRule(Struct, frozen=True):

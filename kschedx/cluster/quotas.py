@@ -34,10 +34,10 @@ from kschedx.cluster.accounting import (
     supported_at_pod_level,
 )
 from kschedx.cluster.claims import class_of, storage_bytes
-from kschedx.cluster.ownership import pods_in_namespace
 from kschedx.cluster.mutations.addition import tell_amount, tell_container
 from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.mutations.new_pod import next_pod_of
+from kschedx.cluster.ownership import pods_in_namespace
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.admission.admit import Admission

@@ -283,7 +283,9 @@ WITH_ORIGINAL: Final[tuple[type[Object], ...]] = (*APPLIED, ReplicaSet, Controll
 """Those kinds, and the revisions, whose templates show what a rollout changes."""
 MERGED: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
 """The other kinds that are kept with all their fields, because these show who applied which."""
-READ_TWICE: Final = frozenset((*WITH_ORIGINAL, *MERGED, Node, LimitRange, *(kind.type for kind in OPERATED)))
+READ_TWICE: Final = frozenset(
+    (*WITH_ORIGINAL, *MERGED, Node, LimitRange, *(kind.type for kind in OPERATED))
+)
 """The kinds whose JSON is read again for fields that their types lack."""
 BY_TYPE: Final[dict[type[Object], Kind]] = {kind.type: kind for kind in ALL}
 ROLLABLE_KINDS: Final = "Deployment, StatefulSet, DaemonSet or operator's workload"

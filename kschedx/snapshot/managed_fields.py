@@ -4,15 +4,15 @@ Of a node, that is which program has written the labels and annotations of each 
 LimitRange, it is the time of its last change.
 """
 
+from collections.abc import Callable, Mapping
 from typing import Final
 
 import msgspec
 
-from kschedx.api.node import Node
-from kschedx.api.policy import LimitRange
-from collections.abc import Callable, Mapping
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object, Struct
+from kschedx.api.node import Node
+from kschedx.api.policy import LimitRange
 from kschedx.snapshot.snapshot import Original, with_annotation
 
 NODE_WRITERS: Final = "kschedx.io/written-by"
@@ -70,7 +70,10 @@ def _with_writers(node: Object, original: Original | msgspec.Raw) -> Object:
     return with_annotation(node, NODE_WRITERS, ",".join(sorted(entries))) if entries else node
 
 
-SUMMARIES: Final[Mapping[type[Object], Callable[[Object, Original | msgspec.Raw], Object]]] = {Node: _with_writers, LimitRange: _with_last_write}
+SUMMARIES: Final[Mapping[type[Object], Callable[[Object, Original | msgspec.Raw], Object]]] = {
+    Node: _with_writers,
+    LimitRange: _with_last_write,
+}
 """For each kind, the function that annotates an object with the facts in its original."""
 
 

@@ -7,7 +7,6 @@ carried over to a new pod: it is left out here, or made anew for that pod.
 from collections.abc import Iterator, Sequence
 from typing import Final, Self
 
-from kschedx.snapshot.managed_fields import WRITTEN_AT
 from kschedx.api.node import TAINT_PREFIX
 from kschedx.api.pod import Container, Pod, PodTemplate, Toleration
 from kschedx.api.record import Record, replace
@@ -42,6 +41,7 @@ from kschedx.ecosystem.operator_pods import OPERATOR_LABELS
 from kschedx.snapshot.admission.admit import Admission, has_limit_range_default, merge_tolerations
 from kschedx.snapshot.admission.defaults import pod_defaults
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
+from kschedx.snapshot.managed_fields import WRITTEN_AT
 from kschedx.snapshot.snapshot import Snapshot
 
 _CONTROLLERS_LABELS: Final = (

@@ -5,19 +5,18 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cache
 from typing import Any, Final
 
-from kschedx.cluster.ownership import pods_in_namespace
-from kschedx.api.selectors import may_match
 from kschedx.api.caching import cached_for_last
 from kschedx.api.core import Namespace
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
+from kschedx.api.selectors import may_match
 from kschedx.api.webhooks import MutatingAdmissionPolicy, MutatingWebhookConfiguration
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.mutations.example import Example, stored_workload, workload_of
 from kschedx.cluster.mutations.mutation import POD_RULES, Mutation, containers_of
-from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.cluster.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.ecosystem.injectors import INJECTOR_OF, Injector, is_unlisted_switch
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -3,7 +3,6 @@
 from collections.abc import Collection, Iterable, Mapping
 from typing import Any, Final, NamedTuple, Self
 
-from kschedx.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.api.meta import LabelSelector, StringMap
 from kschedx.api.pod import (
     Affinity,
@@ -18,6 +17,7 @@ from kschedx.api.quantity import Quantity, nano
 from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import NodeSelector, NodeSelectorTerm
 from kschedx.ecosystem.injectors import LIMITS, REQUESTS
+from kschedx.ecosystem.schedulers import DEFAULT_NAME
 
 NODE_TERMS: Final = "required_nodes"
 SINGLE_FIELDS: Final = ("priority_class_name", "runtime_class_name", "scheduler_name", NODE_TERMS)
