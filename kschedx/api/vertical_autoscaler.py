@@ -161,7 +161,8 @@ class VpaUpdates(NamedTuple):
             if is_shifted
             else [self.requests.get(names.index(container), ())]
         )
-        return not self.requests or any(resource in resources for resources in lists)
+        is_unlisted = not any(self.requests.values())
+        return is_unlisted or any(resource in resources for resources in lists)
 
 
 def has_startup_boost(pod: Pod) -> bool:

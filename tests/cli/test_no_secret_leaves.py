@@ -53,7 +53,8 @@ class Secrets:
 def _is_number(field: str) -> bool:
     kind, _, name = field.rpartition(".")
     annotation = ANNOTATIONS.get(field.removeprefix("annotation "))
-    return annotation is Text.NUMBER or schema().get(kind, {}).get(name) == "int-or-string"
+    is_amount = annotation in (Text.NUMBER, Text.QUANTITY)
+    return is_amount or schema().get(kind, {}).get(name) == "int-or-string"
 
 
 def dump(items: list[dict[str, Any]], text: Callable[[str], str]) -> dict[str, Any]:

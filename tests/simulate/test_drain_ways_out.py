@@ -49,7 +49,7 @@ def test_new_nodes_for_an_awaited_pod_have_room_for_those_that_could_be_first(pr
 
 def test_awaited_pod_that_no_node_helps_is_named_in_the_fix():
     web = stateful_set("web", "1", "n1", "n2", "")
-    web[-1]["spec"]["nodeSelector"] = {"disk": "none"}
+    web[-1]["spec"]["schedulingGates"] = [{"name": "example.com/approval"}]
 
     got = answer([pool("aaa"), web, ONE_AT_A_TIME], DRAIN)
 

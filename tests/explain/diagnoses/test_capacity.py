@@ -304,11 +304,13 @@ def test_corrected_unit_is_the_first_fix() -> None:
     assert fixes.items[0].message.endswith("from 500 to 500m")
 
 
-def test_saved_pod_keeps_the_name_of_its_vpa_and_nothing_else_of_the_annotation() -> None:
+def test_saved_pod_keeps_the_name_of_its_vpa_and_the_requests_that_it_has_set() -> None:
     made, owner = from_template("6", "1", VPA)
     saved = apply_allow_list(made)
 
-    assert saved.metadata.annotations == {"vpaUpdates": "Pod resources updated by auto:"}
+    assert saved.metadata.annotations == {
+        "vpaUpdates": "Pod resources updated by auto: container 0: cpu request"
+    }
     assert "VerticalPodAutoscaler auto raises" in explained(node("a"), saved, owner).message
 
 

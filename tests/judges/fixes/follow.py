@@ -13,6 +13,8 @@ import shlex
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from kschedx.api.quantity import nano
+
 Object = dict[str, Any]
 Scheduler = Callable[[str, Sequence[Object]], Object]
 """Asks for the verdict on one pod, "namespace/name", among these objects."""
@@ -30,6 +32,7 @@ KINDS = {
     "nodes": "Node",
     "pvc": "PersistentVolumeClaim",
     "runtimeclass": "RuntimeClass",
+    "verticalpodautoscaler": "VerticalPodAutoscaler",
     "podgroup.scheduling.volcano.sh": "PodGroup",
     "queue.scheduling.volcano.sh": "Queue",
     "job.batch.volcano.sh": "Job",
@@ -356,10 +359,22 @@ class World:
         if item is None:
             raise CannotFollowError("the pod is deleted, and nothing recreates it")
         successor = self._from_template(item)
+        self._cap_requests(successor, item)
         if self.target in self.objects:
             self.objects.remove(self.target)
         self.objects.append(successor)
         self.target = successor
+
+    def _cap_requests(self, pod: Object, item: Object) -> None:
+        """A VerticalPodAutoscaler gives a new pod no more than its maxAllowed."""
+        for scaler in (each for each in self.objects if each["kind"] == "VerticalPodAutoscaler"):
+            is_its = scaler["spec"]["targetRef"]["name"] == item["metadata"]["name"]
+            policies = scaler["spec"].get("resourcePolicy", {}).get("containerPolicies", ())
+            maxima = {each["containerName"]: each.get("maxAllowed", {}) for each in policies}
+            for container in pod["spec"]["containers"] if is_its else ():
+                requests = container.get("resources", {}).get("requests", {})
+                for name, most in maxima.get(container["name"], {}).items():
+                    requests[name] = min(requests.get(name, most), most, key=nano)
 
     def _make_way(self, item: Object) -> None:
         """Without surge, a Deployment deletes an older pod before the new one is ready."""

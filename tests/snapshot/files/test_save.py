@@ -48,6 +48,7 @@ def test_the_file_is_a_list(tmp_path: Path) -> None:
         "kschedx.io/complete": "true",
         "kschedx.io/unread": "CSINode,ResourceClaim",
         "kschedx.io/asked": ",".join(sorted(kind.name for kind in ADD_ONS)),
+        "kschedx.io/switches": "true",
     }
     assert [(item["apiVersion"], item["kind"]) for item in written["items"]] == [
         ("v1", "Pod"),

@@ -126,7 +126,6 @@ NOT_KEPT = {
     "KubeBased.ignored_resources": "resources, which are kept as such",
     "LABELS": "the name of a field",
     "KnownActor.provides": "provisioners and resources, which only lead to the names of pods",
-    "REQUEST_ANNOTATIONS[][]": "annotations that fixes name",
     **dict.fromkeys(
         ("HELM_HOOK", "ARGO_CD_HOOK", "DeployTool.hooks", "DeployTool.keep"), "for manifests"
     ),
