@@ -230,8 +230,8 @@ class Case:
     def incomplete(self, is_busy: Callable[[], bool] = lambda: False) -> list[str]:
         """Waits for all workloads, and returns those that are stuck, as kind/name.
 
-        Stuck is only what stands still with a refused or unschedulable pod. So a slow machine
-        cannot cause this verdict.
+        Stuck is only what stands still with a refused or unschedulable pod, and not what waits
+        for a slow kubelet.
         """
         tenant, seen, since, is_woken = self.tenant, None, time.monotonic(), False
 
@@ -241,7 +241,8 @@ class Case:
             items = tenant.items(self.item["kind"])
             left = [f"{i['kind']}/{i['metadata']['name']}" for i in items if not is_complete(i)]
             pods = tenant.items("Pod")
-            state = [pod["metadata"]["resourceVersion"] for pod in pods]
+            # The message of a Pending pod changes with the nodes of other cases.
+            state = [(pod["metadata"]["uid"], pod["status"]["phase"]) for pod in pods]
             if state != seen or any(map(_is_moving, pods)) or not all(map(is_observed, items)):
                 seen, since, is_woken = state, time.monotonic(), False
                 return None
