@@ -173,6 +173,7 @@ def simulate_upgrade(
     report = RolloutReport(
         cause=told.cause,
         story=told.sentences,
+        addition=told.addition,
         warnings=(*told.warnings, *warnings),
         order_warning=dict(zip(gaps, warnings, strict=False)).get(_order_of_changes(rollout), ""),
         action="Creating" if is_new else action_of(old, steps[-1]),

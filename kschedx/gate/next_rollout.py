@@ -128,7 +128,11 @@ def _check_next_rollout(
             target,
             alone.outcome,
             alone.cause,
-            (extra, f"{those} would not run even without the other workloads."),
+            (
+                extra,
+                f"{those} would not run even without the other workloads.",
+                *filter(None, [alone.addition]),
+            ),
             (alone.worst.reason,),
             first_full_fix(alone),
             (*STRATEGY, *stuck_fields(target, alone)),

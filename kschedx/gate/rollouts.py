@@ -44,6 +44,8 @@ class RolloutResult(Protocol):
     @property
     def cause(self) -> str: ...
     @property
+    def addition(self) -> str: ...
+    @property
     def story(self) -> tuple[str, ...]: ...
     @property
     def warnings(self) -> tuple[str, ...]: ...
@@ -77,14 +79,16 @@ class RolloutProblem(Record):
         """Return the finding that says where the rollout gets stuck."""
         target, result, run = self.target, self.result, self.result.worst
         headline = f"the rollout of {target.shown} {verb} deadlock{run.where}"
-        notes = (*result.story, *result.warnings)
+        notes, label = (*result.story, *result.warnings), result.cause
+        if run.refusals:  # the cause is another object, and not the field that is pointed at
+            headline, label = f"{headline}: {label}", ""
         if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
             notes += (f"It rolls out only because these fields of its template change: {fields}.",)
         return Finding(
             code,
             target.shown,
             headline,
-            result.cause,
+            label,
             notes,
             tuple(_lines(run)),
             fixes=first_full_fix(result),

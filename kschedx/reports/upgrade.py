@@ -43,6 +43,8 @@ class RolloutReport(SimulationReport, kw_only=True):
     """Descriptions of the changes to the workload."""
     action: Hidden[str] = ""
     """The verb that begins the headline, such as "Restarting"; empty if nothing changes."""
+    addition: Hidden[str] = ""
+    """The sentence of the story on what admission adds to the new pod, if that decides."""
     order_warning: Hidden[str] = ""
     """The one of `warnings` that gives the order of the workloads that change together."""
     key_events: Hidden[tuple[KeyEvent, ...]] = ()

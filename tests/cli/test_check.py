@@ -148,8 +148,10 @@ warning[blocks-drain]: PodDisruptionBudget prod/y would never allow an eviction
    |     ^^^^^^^^^^^^^^^^^ it has minAvailable 1, and covers 1 pod of Deployment prod/y
    |
    = note: A node with such a pod cannot be drained.
-   = help: Set maxUnavailable to 1 instead of minAvailable, so that one pod at a time can be
-           evicted. Add a second replica, or a drain causes downtime.
+
+What would help
+  1. Set maxUnavailable to 1 instead of minAvailable, so that one pod at a time can be evicted. Add
+     a second replica, or a drain causes downtime.
 
 1 warning in 1 workload, checked against 2 nodes.
 """

@@ -277,7 +277,7 @@ def test_argo_cd_for_high_availability_can_never_roll_on_three_nodes(
         "error[can-never-roll]: no later rollout of Deployment argocd/argocd-redis-ha-haproxy"
         in out
     )
-    assert "= help: Let the rollout stop old pods first (maxSurge 0, maxUnavailable 1)." in out
+    assert "1. Let the rollout stop old pods first (maxSurge 0, maxUnavailable 1)." in out
 
     deployment["spec"]["strategy"]["rollingUpdate"] = {"maxSurge": 0, "maxUnavailable": 1}
     write({"argocd.yaml": json.dumps(deployment)})

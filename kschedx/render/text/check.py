@@ -71,27 +71,38 @@ def _write_problem(page: Page, problem: Problem) -> None:
             page.write_unwrapped(item.command, indent=gutter + 6)
     if field is not None:
         _write_excerpt(page, field, problem.label, gutter, tone)
-    lines = list(_notes_and_help(problem, details=page.style.details))
-    if field is not None and lines:
+    notes = [
+        note
+        for note in (problem.paragraph, *(problem.details if page.style.details else ()))
+        if note
+    ]
+    if field is not None and notes:
         page.write_unwrapped("|", style="quiet", indent=gutter + 1)
-    for kind, text, verbatim in lines:
-        page.prose(text, indent=gutter + 1, prefix=f"= {kind}: ")
+    for note in notes:
+        page.prose(note, indent=gutter + 1, prefix="= note: ")
+    _write_remedies(page, problem)
+
+
+def _write_remedies(page: Page, problem: Problem) -> None:
+    remedies = list(_remedies(problem, details=page.style.details))
+    if remedies:
+        page.heading("What would help")
+    for number, (text, verbatim) in enumerate(remedies, 1):
+        page.prose(text, indent=2, prefix=f"{number}. ")
         for line in verbatim:
-            page.write_unwrapped(line, indent=gutter + 11)
+            page.write_unwrapped(line, indent=7)
 
 
-def _notes_and_help(problem: Problem, *, details: bool) -> Iterator[tuple[str, str, Sequence[str]]]:
-    """Yield the entries below a problem, as ("note" or "help", text, diffs and commands)."""
-    notes = (problem.paragraph, *(problem.details if details else ()))
-    yield from (("note", note, ()) for note in notes if note)
+def _remedies(problem: Problem, *, details: bool) -> Iterator[tuple[str, Sequence[str]]]:
+    """Yield the ways out of a problem, each as a text with its diffs and commands."""
     if problem.remedy:
-        yield "help", problem.remedy, ()
+        yield problem.remedy, ()
     for fix in problem.fixes:
         diffs = fix.diffs if details or any(edit.needs_diff for edit in fix.edits) else ()
         lines = (line for diff in diffs for line in (diff.place, *diff.lines))
-        yield "help", fix.text, (*lines, *fix.commands)
+        yield fix.text, (*lines, *fix.commands)
     if len(problem.objects) == 1 and (command := problem.objects[0].command):
-        yield "help", "Check the rendered manifests:", (command,)
+        yield "Check the rendered manifests:", (command,)
 
 
 def _write_headline(page: Page, problem: Problem, headline: str) -> None:
@@ -117,7 +128,7 @@ def _write_excerpt(page: Page, field: ManifestField, label: str, gutter: int, to
     carets = " " * cell_len(field.before) + "^" * cell_len(field.text)
     room = min(page.width, PIPE_WIDTH) - gutter - 3
     if len(carets) + 1 + cell_len(label) <= room:
-        write(f"{carets} {label}", tone)
+        write(f"{carets} {label}".rstrip(), tone)
         return
     write(carets, tone)
     indent = max(0, min(cell_len(field.before), room - cell_len(label)))

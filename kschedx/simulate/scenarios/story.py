@@ -44,6 +44,8 @@ class Story(Record):
     """Whether `cause` is a condition, which begins with "if"."""
     pending: str = ""
     """The words that name the Pending pod which `sentences` explain, for a drain; else empty."""
+    addition: str = ""
+    """The one of `sentences` that says what admission adds to the new pod; usually empty."""
 
 
 def fits_headline(cause: str) -> bool:

@@ -306,7 +306,9 @@ class RolloutTeller:
         cause, main, added = found.text, found.main_clause, story.addition_sentences(evidence)
         if not story.fits_headline(cause):
             short = main if story.fits_headline(main) else f"no node can take {name}"
-            return Story(short, (f"{stays}: {cause}.", *added, self._wait()))
+            return Story(
+                short, (f"{stays}: {cause}.", *added, self._wait()), addition="".join(added)
+            )
         left = evidence.funnel.left
         if (
             len(left) == 1
@@ -322,7 +324,7 @@ class RolloutTeller:
         sentences += (*added, self._wait())
         if old := next((each for each in self._rollout.not_ready if each.terminating), None):
             sentences.append(f"{self._subject(old)} {story.why_not_removed(self._world, old)}.")
-        return Story(cause, tuple(sentences))
+        return Story(cause, tuple(sentences), addition="".join(added))
 
     @cached_property
     def _holders(self) -> list[Thief]:
@@ -515,4 +517,4 @@ def _refusal_story(refusal: CreationRefusal) -> Story:
         why = "" if refusal.report else _REFUSED
     waits = "The controller tries again and again, and the rollout waits forever."
     sentences = [*map(as_sentence, filter(None, [why])), *refusal.evidence, waits]
-    return Story(cause, tuple(sentences))
+    return Story(cause, tuple(sentences), addition=refusal.addition)
