@@ -28,6 +28,7 @@ SNAPSHOTS = {
     "ad156051/preempted.json": ("ad156051/preempted.json", 1),
     "12502a2a/reports.json": ("12502a2a/reports.json", 1),
     "bfe5784a/kubelet-features.json": ("bfe5784a/kubelet-features.json", 1),
+    "bd3462d4/admission.json": ("bd3462d4/admission.json", 0),
 }
 
 
