@@ -27,8 +27,7 @@ def verdicts(record: Raw, folder: Path) -> dict[str, str]:
         base.write_text(record["base"])
         new.write_text(record["new"])
         command += [str(new), "--base", str(base), "--no-config"]
-        # No further rollout was tried, so an error about the next one counts as false.
-        record, judge = {**record, "restart": None}, verdict_of_check
+        judge = verdict_of_check
     else:
         command.append("--no-fixes")
     return {

@@ -12,7 +12,8 @@ from kschedx.api.release import parse_release
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.files.load import apply_server_defaults, read_files
-from tests.judges.admission.mutations import INTERFACE, MAIN_RESOURCES, REQUIRED
+from tests.judges.admission.mutations import INTERFACE, REQUIRED
+from tests.judges.admission.tenant import WORKLOADS
 from tests.judges.helm.verdicts import kschedx
 from tests.judges.live.control_plane import Raw
 
@@ -29,7 +30,6 @@ CONTROLLERS_LABELS = (
     "batch.kubernetes.io/job-name",
 )
 PLAIN_FIELDS = (
-    "nodeSelector",
     "priority",
     "priorityClassName",
     "preemptionPolicy",
@@ -40,6 +40,10 @@ PLAIN_FIELDS = (
     "resourceClaims",
     "resources",
 )
+_DECIDED_BY = {
+    "initContainers": ("order of initContainers",),
+    "priorityClassName": ("priorityClassName", "priority", "preemptionPolicy"),
+}
 
 
 def simulated_pod(cluster: Path, manifest: Path, version: str) -> Raw:
@@ -85,6 +89,7 @@ def fields_of(pod: Raw, record: Raw) -> Raw:
     spec, labels = _pruned(_without(pod["spec"], own_revision)), pod["metadata"]["labels"]
     fields = {name: spec.get(name) for name in PLAIN_FIELDS} | spec.get("affinity", {})
     fields |= _amounts("overhead", spec.get("overhead", {}))
+    fields |= {f"nodeSelector.{key}": value for key, value in spec.get("nodeSelector", {}).items()}
     fields["labels"] = {key: labels[key] for key in labels if key not in CONTROLLERS_LABELS}
     tolerations = spec.get("tolerations", [])
     if record["item"]["kind"] == "DaemonSet":
@@ -93,6 +98,7 @@ def fields_of(pod: Raw, record: Raw) -> Raw:
     fields["tolerations"] = _as_set(tolerations)
     fields["topologySpreadConstraints"] = _as_set(spec.get("topologySpreadConstraints", []))
     fields["order of initContainers"] = [each["name"] for each in spec.get("initContainers", ())]
+    fields["names of initContainers"] = sorted(fields["order of initContainers"])
     fields["names of containers"] = sorted(each["name"] for each in spec["containers"])
     for each in (*spec.get("initContainers", ()), *spec["containers"]):
         fields |= {f"{each['name']}.{key}": each.get(key) for key in ("ports", "restartPolicy")}
@@ -123,27 +129,48 @@ def _daemon_affinity(affinity: Raw, record: Raw) -> Raw:
 
 
 def hidden_fields(record: Raw) -> Iterator[str]:
-    """The amounts that a mutator overwrites, and that the new template sets to something new.
+    """The fields whose real values depend on a rule of the mutator that no existing pod shows.
 
-    The running pods show what became of the old value. They do not show whether the mutator sets
-    a constant, scales the value, or only fills it in.
+    A pod shows what became of its own template's amount, but not whether the mutator sets a
+    constant or scales it. Where its template has nothing, it does not show whether the mutator
+    replaces a value or keeps it, or at which end it adds an init container.
     """
-    old, new = (
-        record[key]["spec"]["template"]["spec"]["containers"][0] for key in ("before", "item")
-    )
+    if not record["switchedOn"]:
+        return
+    new, seen = record["item"]["spec"]["template"]["spec"], list(_mutated_templates(record))
+    for _, field, _ in (*record["policy"], *record["webhook"]):
+        match field:
+            case ["spec", "containers", 0, "resources", side, name] if name != INTERFACE:
+                if _amount(new, side, name) not in [_amount(spec, side, name) for spec in seen]:
+                    main = new["containers"][0]["name"]
+                    yield f"{main}.{side}.{name}"
+                    if _amount(new, "requests", name) is None:  # it then follows the limit
+                        yield f"{main}.requests.{name}"
+            case ["spec", "nodeSelector", key]:
+                if [spec for spec in (new, *seen) if key in spec.get("nodeSelector", ())] == [new]:
+                    yield f"nodeSelector.{key}"
+            case ["spec", name] if name in _DECIDED_BY:
+                if [spec for spec in (new, *seen) if name in spec] == [new]:
+                    yield from _DECIDED_BY[name]
 
-    def given(container: Raw, side: str, name: str) -> str | None:
-        resources = container["resources"]
-        return resources.get(side, {}).get(name) or resources.get("limits", {}).get(name)
 
-    for _, field, _ in (*record["policy"], *record["webhook"]) if record["switchedOn"] else ():
-        *parent, side, name = ("", *field)
-        if tuple(parent[1:]) != MAIN_RESOURCES or name == INTERFACE:
-            continue
-        if given(old, side, name) != given(new, side, name):
-            yield f"{new['name']}.{side}.{name}"
-            if given(new, "requests", name) is None:  # the request then follows the limit
-                yield f"{new['name']}.requests.{name}"
+def _mutated_templates(record: Raw) -> Iterator[Raw]:
+    """The pod specs of the recorded workloads that have the injector's switch."""
+    place, switch = record["injector"]["place"], record["injector"]["switch"]
+    for item in record["dump"]["items"]:
+        if item["kind"] in WORKLOADS:
+            template = item["spec"]["template"]
+            if (
+                place == "namespace"
+                or switch.items() <= template["metadata"].get(place, {}).items()
+            ):
+                yield template["spec"]
+
+
+def _amount(spec: Raw, side: str, name: str) -> str | None:
+    """A request or limit of the first container. A missing request is the limit."""
+    resources = spec["containers"][0]["resources"]
+    return resources.get(side, {}).get(name) or resources.get("limits", {}).get(name)
 
 
 def differences(record: Raw, folder: Path) -> dict[str, dict[str, str]]:

@@ -304,6 +304,15 @@ class Case:
         left = self.incomplete()
         return {**found, "outcome": "stuck" if left else "completes", "incomplete": left}
 
+    def restart(self) -> str:
+        """How one more rollout of each workload ends, which `check` also speaks about."""
+        template = edited({"spec": {"template": {}}}, RESTART)
+        for item in self.tenant.items(self.item["kind"]):
+            self.tenant.patch(item["kind"], item["metadata"]["name"], template)
+            if self.incomplete():
+                return "stuck"
+        return "completes"
+
     def play(self, *, is_mutated: bool) -> Raw:
         tenant, base = self.tenant, self.install()
         item, options = self.changed()
@@ -313,6 +322,9 @@ class Case:
         nodes = self.cut(item["spec"]["template"], mutated)
         record = {"base": base, "dump": tenant.dump(), "time": now(), "version": tenant.version()}
         record |= self.drain(nodes) if self.action == "drain" else self.roll(item)
+        record["obstacles"] = self.obstacles() if record["incomplete"] else []
+        if self.chart and is_mutated and not record["incomplete"]:
+            record["restart"] = self.restart()
         arguments = {
             "rollout": [f"{item['kind'].lower()}/{tenant.name}/web", *options],
             "drain": [*nodes, *DRAIN_FLAGS],
@@ -326,7 +338,6 @@ class Case:
             "olderPods": self.has_older_pods,
             "policy": self.policy,
             "webhook": self.webhook,
-            "obstacles": self.obstacles() if record["incomplete"] else [],
         }
 
 
