@@ -6,11 +6,11 @@ from typing import Final
 from kschedx.api.core import Namespace
 from kschedx.api.webhooks import MutatingAdmissionPolicy
 from kschedx.api.words import few_names, format_count
-from kschedx.cluster.mutations.addition import assumptions_on
+from kschedx.cluster.mutations.addition import additions_of, assumptions_on
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
-from kschedx.gate.targets import SAME
+from kschedx.gate.targets import SAME, CheckTarget
 from kschedx.snapshot.admission.admit import Admission
 
 _MAX_ASSUMPTIONS: Final = 3
@@ -27,6 +27,13 @@ def assumed_additions(applied: Applied) -> Iterator[str]:
         yield f"for {few_names(names)}, the check assumes that {clause}"
     if (more := len(workloads) - _MAX_ASSUMPTIONS) > 0:
         yield f"it makes {format_count(more, 'more assumption')} of this kind"
+
+
+def gets_other_additions(applied: Applied, target: CheckTarget) -> bool:
+    """Return whether the other manifests, such as a Namespace, change what a new pod gets."""
+    server, clusters = applied.control_plane.server, (applied.before, applied.with_non_workloads)
+    before, after = (next_pod_of(target.item, Admission(each, server)) for each in clusters)
+    return bool(additions_of(after)) and before.spec != after.spec
 
 
 def under_new_policies(applied: Applied) -> Iterator[tuple[ObjectName, str]]:

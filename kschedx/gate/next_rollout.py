@@ -16,6 +16,7 @@ from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix
+from kschedx.gate.additions import gets_other_additions
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Suspect
 from kschedx.gate.rollouts import Simulate, first_full_fix, is_certain_to_roll, stuck_fields
@@ -79,13 +80,18 @@ def next_rollout_problems(
         if (
             item is not None
             and not target.why_not_simulated
-            and (target.change != SAME or strategy_of(item) != strategy_of(target.before))
+            and _is_affected(applied, target)
             and target.shown not in stuck
             and not (target.scaling and target.scaling.is_idle)  # it can roll out without pods
             and (target.change == CHANGED or all(live.node for live in start.pods(target)))
             and item.needs_spare_capacity
         ):
             yield from _check_next_rollout(start, target, item, simulate)
+
+
+def _is_affected(applied: Applied, target: CheckTarget) -> bool:
+    has_new_strategy = strategy_of(target.item) != strategy_of(target.before)
+    return target.change != SAME or has_new_strategy or gets_other_additions(applied, target)
 
 
 def _check_next_rollout(

@@ -47,6 +47,9 @@ class Examples:
         pods = self._workloads_in(workload.namespace).get(workload)
         return Example.of(workload, pods, self.snapshot) if pods else None
 
+    def has_pods(self, workload: Owner) -> bool:
+        return workload in self._workloads_in(workload.namespace)
+
     def creator_for(self, workload: Owner) -> Workload | None:
         """Return what creates the workload's new pods: itself, or its newest ReplicaSet."""
         return self._newest_sets.get(workload) or stored_workload(workload, self.snapshot)
@@ -59,7 +62,7 @@ class Examples:
 
     def for_pod(self, pod: Pod, workload: Owner | None) -> list[Example]:
         """Return the examples for a workload's new pod. Usually that is its own newest pod."""
-        if workload is None or workload not in self._workloads_in(pod.namespace):
+        if workload is None or not self.has_pods(workload):
             return self._neighbours(pod)
         if (example := self.of_workload(workload)) is None:
             return []
@@ -95,7 +98,8 @@ class Examples:
             if (example.pod.metadata.creation_timestamp or "") >= since
         ]
         shared = [len(marks & _marks(example.template.metadata)) for example in alike]
-        best = [each for each, count in zip(alike, shared, strict=True) if count == max(shared)]
+        most = max(shared, default=0)
+        best = [each for each, count in zip(alike, shared, strict=True) if count == most]
         kinds = [_outline(example.mutation) for example in best]
         common = (each for each, kind in zip(best, kinds, strict=True) if kinds.count(kind) > 1)
         return next(common, best[0] if best else None)

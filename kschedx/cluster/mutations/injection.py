@@ -80,7 +80,8 @@ def changed_injections(
         seen = example.injected_by(injector) if example else ()
         if not (now.is_on or seen) or _is_written(injector, pod.spec):
             continue
-        before = _settings_of(example, injector, workload, examples.snapshot)
+        before = now if workload and examples.has_pods(workload) else _Settings()
+        before = _settings_of(example, injector, workload, examples.snapshot) if example else before
         if not seen:
             # The example is older than the switch, unless the switch has no effect here.
             is_unseen = examples.snapshot.lacks_switches or not examples.may_run(injector)
@@ -97,10 +98,8 @@ def changed_injections(
 
 
 def _settings_of(
-    example: Example | None, injector: Injector, workload: Owner | None, snapshot: Snapshot
+    example: Example, injector: Injector, workload: Owner | None, snapshot: Snapshot
 ) -> _Settings:
-    if example is None:
-        return _Settings()
     settings = _settings(injector, example.template, snapshot, example.pod.namespace)
     if snapshot.lacks_switches and example.workload != workload and example.injected_by(injector):
         return replace(settings, is_on=True)  # the neighbour has probably asked for it

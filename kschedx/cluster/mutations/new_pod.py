@@ -43,7 +43,7 @@ def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     workload = workload_of(pod, admission.snapshot)
     stored, additions = _admitted(pod, workload, admission)
     if autoscaler := autoscaler_of(workload, admission.snapshot):
-        stored, changes = with_recommendation(stored, autoscaler, admission)
+        stored, changes = with_recommendation(stored, autoscaler, admission, additions)
         additions += changes
     elif workload is not None:
         stored, changes = _as_reported(stored, workload, admission)
@@ -82,18 +82,7 @@ def replacement_of(pod: Pod, snapshot: Snapshot) -> Pod:
         init_containers=template.spec.init_containers,
     )
     new = admit_pod(replace(copy, spec=spec), Admission(snapshot, Release()), "")
-    if not additions_of(new):
-        return copy
-    # The release decides which selectors get the pod's labels, and the copy has that already.
-    old, changed = copy.spec, without_label_keys(new.spec)
-    is_same = (changed.affinity, changed.topology_spread_constraints) == (
-        spec.affinity,
-        spec.topology_spread_constraints,
-    )
-    kept = new.with_spec(
-        affinity=old.affinity, topology_spread_constraints=old.topology_spread_constraints
-    )
-    return kept if is_same else new
+    return new if additions_of(new) else copy
 
 
 def assumption_on_webhooks(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
@@ -139,8 +128,9 @@ def _mutations(
         yield SourcedMutation(mutation, AdditionSource.NAMESPACE, OPENSHIFT_SELECTOR)
     changes = list(changed_injections(pod, workload, found, examples, snapshot))
     replaced = {name for injector, _ in changes for name in injector.container_names}
-    # The present recommendation counts. Without any autoscaler, the pod's is all that is known.
-    has_autoscalers = any(each.all(VerticalPodAutoscaler) for each in (snapshot, examples.snapshot))
+    # The present recommendation counts. If no autoscaler was read, the pod shows the last one.
+    autoscaler = autoscaler_of(workload, snapshot)
+    is_known = examples.snapshot.all(VerticalPodAutoscaler) or (autoscaler and autoscaler.is_off)
     for example in found:
         mutation = example.mutation
         injected = tuple(each for each in mutation.injected if each.container.name not in replaced)
@@ -152,7 +142,7 @@ def _mutations(
             continue
         yield SourcedMutation(mutation, AdditionSource.POD, example.pod.name)
         recommended = tuple(each for each in example.mutation.amounts if each.autoscaler)
-        if recommended and not has_autoscalers:
+        if recommended and not is_known:
             mutation = Mutation(amounts=recommended)
             yield SourcedMutation(mutation, AdditionSource.VPA, recommended[0].autoscaler)
     yield from filter(None, (injection for _, injection in changes))

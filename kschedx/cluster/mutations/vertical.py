@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.caching import cached_for_last
-from kschedx.api.pod import Container, Pod
+from kschedx.api.pod import Container, Pod, ResourceList
 from kschedx.api.policy import LimitRangeItem
 from kschedx.api.quantity import CPU, MEMORY, amount, exact
 from kschedx.api.vertical_autoscaler import (
@@ -20,6 +20,7 @@ from kschedx.api.vertical_autoscaler import (
     VpaUpdates,
 )
 from kschedx.cluster.mutations.addition import Addition, AdditionSource
+from kschedx.cluster.mutations.examples import examples_in
 from kschedx.cluster.mutations.mutation import with_amount
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.injectors import LIMITS, REQUESTS
@@ -43,22 +44,36 @@ def _by_target(items: Mapping[str, VerticalPodAutoscaler]) -> dict[Owner, Vertic
 
 
 def autoscaler_of(workload: Owner | None, snapshot: Snapshot) -> VerticalPodAutoscaler | None:
-    """Return the VerticalPodAutoscaler whose target is this workload, if one was read."""
+    """Return the workload's VerticalPodAutoscaler, if one was read.
+
+    Its target may be an operator's resource above the workload. Then only the pods name it.
+    """
     items = snapshot.all(VerticalPodAutoscaler)
     if workload is None or not items:
         return None
-    return _by_target(items).get(workload._replace(kind=workload.kind.partition(".")[0]))
+    if found := _by_target(items).get(workload._replace(kind=workload.kind.partition(".")[0])):
+        return found
+    example = examples_in(snapshot).of_workload(workload)
+    name = VpaUpdates.of(example.pod).autoscaler if example else ""
+    return items.get(f"{workload.namespace}/{name}")
 
 
 def with_recommendation(
-    pod: Pod, autoscaler: VerticalPodAutoscaler, admission: Admission
+    pod: Pod, autoscaler: VerticalPodAutoscaler, admission: Admission, earlier: Sequence[Addition]
 ) -> tuple[Pod, list[Addition]]:
-    """Return an admitted pod with the autoscaler's requests and limits, and those changes."""
+    """Return an admitted pod with the autoscaler's requests and limits, and those changes.
+
+    The `earlier` additions tell which containers have an older recommendation already.
+    """
+    carried = {each.container for each in earlier if each.source is AdditionSource.VPA}
     ranges = admission.limit_ranges.get(pod.namespace, ())
     bounds = [item for each in ranges for item in each.spec.limits if item.type == "Container"]
     containers, additions, updated = [], [], {}
     for position, written in enumerate(pod.spec.containers):
-        requests = dict(_requests(written, autoscaler, bounds))
+        recommended = autoscaler.recommended_for(written.name)
+        if written.name in carried:
+            recommended = recommended or written.resources.requests
+        requests = dict(_requests(written, recommended, autoscaler, bounds))
         container = _with_requests(written, requests, autoscaler)
         if (boosted := _boosted_cpu(container, autoscaler)) is not None:
             requests[CPU] = boosted
@@ -67,7 +82,7 @@ def with_recommendation(
         containers.append(container)
         updated[position] = list(requests)
         if container != written:
-            is_known = autoscaler.recommended_for(written.name) or boosted is not None
+            is_known = recommended or boosted is not None
             source = AdditionSource.VPA if is_known else AdditionSource.VPA_MINIMUM
             additions.append(Addition(source, autoscaler.name, written.name, written.resources))
     if not any(updated.values()):
@@ -77,11 +92,13 @@ def with_recommendation(
 
 
 def _requests(
-    container: Container, autoscaler: VerticalPodAutoscaler, bounds: Sequence[LimitRangeItem]
+    container: Container,
+    recommended: ResourceList,
+    autoscaler: VerticalPodAutoscaler,
+    bounds: Sequence[LimitRangeItem],
 ) -> Iterator[tuple[str, int]]:
     """Yield the resources that the autoscaler sets in a container, each with its request."""
     policy, stated = autoscaler.policy_for(container.name), container.resources
-    recommended = autoscaler.recommended_for(container.name)
     for name in () if autoscaler.is_off else filter(policy.controls, (CPU, MEMORY)):
         least, most = (
             amount(name, each.get(name, 0)) for each in (policy.min_allowed, policy.max_allowed)

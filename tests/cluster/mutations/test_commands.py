@@ -122,6 +122,27 @@ def test_autoscaler_in_the_manifests_keeps_its_recommendation(answer):
     assert "because of VerticalPodAutoscaler web" in text
 
 
+def test_unchanged_workload_is_checked_with_its_changed_autoscaler(answer):
+    objects = [node("n1"), vpa("1"), *running(template(), {})]
+    new = [deployment(template()), vpa(minAllowed={"cpu": "8"})]
+
+    code, text = answer(objects, "check new.json", new)
+
+    assert code == 1
+    assert "is 8 instead of 1, because of VerticalPodAutoscaler web" in text
+
+
+@pytest.mark.parametrize(("policy", "code"), [({}, 1), ({"maxAllowed": {"cpu": "1"}}, 0)])
+def test_pod_shows_the_recommendation_of_an_autoscaler_that_was_not_read(answer, policy, code):
+    updated = {"vpaUpdates": "Pod resources updated by web: container 0: cpu request"}
+    large = {"containers": [container("app", "3")], "annotations": updated}
+    objects = [node("n1"), *running(template(), large)]
+
+    new = [deployment(template(cpu="500m")), vpa(**policy)]
+
+    assert answer(objects, "check new.json", new)[0] == code
+
+
 def test_cap_of_an_autoscaler_has_a_command(answer):
     updated = {"vpaUpdates": "Pod resources updated by web: container 0: cpu request"}
     large = {"containers": [container("app", "6")], "annotations": updated, "nodeName": ""}

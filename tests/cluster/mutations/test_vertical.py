@@ -55,3 +55,11 @@ def test_present_recommendation_beats_that_of_the_pod(autoscalers, expected):
     objects = [*running(template(), UPDATED), *autoscalers]
 
     assert cpu_of(next_pod(deployment(template(cpu="64")), objects)) == {"app": expected}
+
+
+def test_autoscaler_of_an_operator_is_found_by_its_name_on_the_pod():
+    of_resource = vpa("2")
+    of_resource["spec"]["targetRef"] = {"kind": "Prometheus", "name": "main"}
+    objects = [*running(template(), UPDATED), of_resource]
+
+    assert cpu_of(next_pod(objects[0], objects)) == {"app": "2"}
