@@ -271,7 +271,8 @@ class PodFixSearch(Record, dict=True):
             return False
         pod = replacement_of(running, self.evidence.snapshot)
         # Under its own name, the replacement would take the place of the running pod.
-        scale_up = replay(replace(pod, metadata=replace(pod.metadata, name=f"{pod.name}-new")))
+        renamed = replace(pod, metadata=replace(pod.metadata, name=f"{pod.name}-new"))
+        scale_up = replay(renamed, with_fixes=False)
         # Autopilot creates node groups as it needs them, so they cannot be read beforehand.
         node = self.evidence.cluster.nodes[running.spec.node_name].node
         return bool(scale_up.adds) or (is_autopilot(node) and scale_up.undecided)

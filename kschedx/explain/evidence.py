@@ -26,7 +26,7 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.scheduler import Scheduler
-from kschedx.explain.forecasts.scale_up import ScaleUp, with_events
+from kschedx.explain.forecasts.scale_up import ReplayAutoscaler, ScaleUp, with_events
 from kschedx.explain.forecasts.what_if import (
     NOTHING,
     PreemptionSummary,
@@ -82,7 +82,7 @@ class Evidence(Record, dict=True):
     """For a pod that the scheduler skips, such as a gated one, the results if it were tried."""
     reason_if_tried: str = ""
     """Why a skipped pod, such as a gated one, would stay Pending if tried; empty if it fits."""
-    replay_autoscaler: Callable[[Pod], ScaleUp] | None = None
+    replay_autoscaler: ReplayAutoscaler | None = None
     """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
     ignores_autoscaler: bool = False
     """Whether the user has asked to leave the autoscaler out."""

@@ -19,7 +19,7 @@ from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence, plain_evidence
-from kschedx.explain.forecasts.scale_up import ScaleUp
+from kschedx.explain.forecasts.scale_up import ReplayAutoscaler
 from kschedx.explain.forecasts.what_if import Outdated, what_if
 from kschedx.explain.rejections.also_blocked import also_blocked
 from kschedx.explain.rejections.blockers import causes_of
@@ -39,7 +39,7 @@ class Helpers(Record):
 
     other_pod: Callable[[Pod], Evidence]
     recreation: Callable[[Attempt], Outdated | None]
-    autoscaler: Callable[[Pod], ScaleUp] | None
+    autoscaler: ReplayAutoscaler | None
     ignores_autoscaler: bool
 
 

@@ -30,8 +30,9 @@ class ObjectStore:
 
         Copies of the store share the inner mappings. So never modify an inner mapping; replace it.
         """
-        self._by_namespace: dict[str, Mapping[str, None]] = dict(by_namespace)
-        """The keys of each namespace's pods. The inner mappings are shared like those above."""
+        self._by_namespace: dict[str, dict[str, None]] = by_namespace
+        """The keys of each namespace's pods. Copies share them until `_own_keys` is called."""
+        self._unshared: set[str] = set()
         self.workloads: dict[Owner, Workload] = {}
         self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
         self._operators: dict[Owner, Owner] = {}
@@ -42,7 +43,7 @@ class ObjectStore:
         other = copy.copy(self)
         other.pods = dict(self.pods)
         other.owned = dict(self.owned)
-        other._by_namespace = dict(self._by_namespace)
+        self._share_namespaces(other)
         other.workloads = dict(self.workloads)
         other._replica_sets = dict(self._replica_sets)
         other._operators = dict(self._operators)
@@ -53,7 +54,7 @@ class ObjectStore:
         """Return a store without workloads, in which these pods are added, replaced or removed."""
         other = ObjectStore({})
         other.pods, other.owned = dict(self.pods), dict(self.owned)
-        other._by_namespace = dict(self._by_namespace)
+        self._share_namespaces(other)
         for key in removed:
             other.remove_pod(other.pods[key])
         for key, live in changed.items():
@@ -62,23 +63,26 @@ class ObjectStore:
             other.add_pod(live)
         return other
 
+    def _share_namespaces(self, other: ObjectStore) -> None:
+        other._by_namespace = dict(self._by_namespace)
+        self._unshared, other._unshared = set(), set()
+
+    def _own_keys(self, namespace: str) -> dict[str, None]:
+        """Return the keys of a namespace's pods in a mapping that no other store has."""
+        if namespace not in self._unshared:
+            self._unshared.add(namespace)
+            self._by_namespace[namespace] = dict(self._by_namespace.get(namespace, {}))
+        return self._by_namespace[namespace]
+
     def add_pod(self, live: LivePod) -> None:
         if live.owner is not None:
             self.owned[live.owner] = {**self.owned.get(live.owner, {}), live.key: None}
-        if live.key not in self.pods:
-            namespace = live.view.namespace
-            self._by_namespace[namespace] = {
-                **self._by_namespace.get(namespace, {}),
-                live.key: None,
-            }
+        self._own_keys(live.view.namespace)[live.key] = None
         self.pods[live.key] = live
 
     def remove_pod(self, live: LivePod) -> None:
         del self.pods[live.key]
-        self._by_namespace[live.view.namespace] = others = dict(
-            self._by_namespace[live.view.namespace]
-        )
-        del others[live.key]
+        del self._own_keys(live.view.namespace)[live.key]
         if live.owner is not None:
             self.owned[live.owner] = remaining = dict(self.owned[live.owner])
             remaining.pop(live.key, None)

@@ -5,7 +5,7 @@ pkg/controllers/provisioning/scheduling/nodeclaim.go filterInstanceTypesByRequir
 """
 
 import math
-from collections.abc import Collection, Iterable, Mapping, Sequence, Set
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence, Set
 from functools import cache, lru_cache
 from typing import Final, Self
 
@@ -89,11 +89,7 @@ class ParsedInstanceType(Record, eq=False):
 
         Only offerings that can be launched now are considered.
         """
-        lowest = UNPRICED
-        for each in self.offerings:
-            if each.price < lowest and each.launchable and each.is_compatible(requirements):
-                lowest = each.price
-        return lowest
+        return _lowest_price(self, _offering_test(requirements))
 
     def has_offering(self, requirements: Requirements) -> bool:
         """Return whether the instance type has an available offering that meets `requirements`.
@@ -174,7 +170,28 @@ def sort_by_price(
 
     A type's price is that of its cheapest offering that meets `requirements`.
     """
-    return sorted(machines, key=lambda machine: (machine.price(requirements), machine.name))
+    is_allowed = _offering_test(requirements)
+    return sorted(machines, key=lambda machine: (_lowest_price(machine, is_allowed), machine.name))
+
+
+def _lowest_price(
+    machine: ParsedInstanceType, is_allowed: Callable[[ParsedOffering], bool]
+) -> float:
+    prices = [each.price for each in machine.offerings if is_allowed(each) and each.launchable]
+    return min(prices, default=UNPRICED)
+
+
+def _offering_test(requirements: Requirements) -> Callable[[ParsedOffering], bool]:
+    """Return `is_compatible` for these requirements. It tests each zone and capacity type once."""
+    known: dict[int, bool] = {}
+
+    def is_allowed(offering: ParsedOffering) -> bool:
+        key = id(offering.requirements)
+        if key not in known:
+            known[key] = offering.is_compatible(requirements)
+        return known[key]
+
+    return is_allowed
 
 
 def unmet_min_values(

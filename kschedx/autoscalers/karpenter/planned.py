@@ -8,8 +8,9 @@ Differences: spot instances are chosen by price alone. AWS also considers how mu
 each type has.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 
+from kschedx.api.caching import cached_for_recent
 from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import Node, NodeSpec, NodeStatus
@@ -139,8 +140,12 @@ class Template(Record, dict=True, eq=False):
     def _largest(self) -> ResourceAmounts:
         return room.largest(machine.capacity for machine in self.machines)
 
-    def machines_within(self, limits: ResourceAmounts) -> frozenset[ParsedInstanceType]:
-        """Return the instance types whose capacity exceeds none of the limits."""
+    @cached_property
+    def machines_within(self) -> Callable[[ResourceAmounts], frozenset[ParsedInstanceType]]:
+        """The function that returns the instance types whose capacity exceeds no limit."""
+        return cached_for_recent(self._find_within, 2)
+
+    def _find_within(self, limits: ResourceAmounts) -> frozenset[ParsedInstanceType]:
         able = self.machines
         for name, limit in limits.items():
             if self._largest.get(name, 0) > limit:

@@ -268,6 +268,7 @@ class _Pass:
             snapshot, market, templates.daemon_pods, self._topology, start.limits.keys()
         )
         self.existing = sort_nodes(ExistingNode(node, shared) for node in staying)
+        self._with_cpu: dict[int, list[ExistingNode]] = {}
         self._hosts = count(1)
         self._refusal_cache: dict[tuple[str, str, int], NodePoolRefusal] = {}
         """A cache of the reasons why a NodePool rejected a pod.
@@ -322,7 +323,7 @@ class _Pass:
         if request.pod.spec.resource_claims:
             return NodePoolRefusals(overall=DEVICE_CLAIMS)
         cacheable = not self._topology.concerns(request.pod)
-        for existing in self.existing:
+        for existing in self._nodes_with_cpu(request.needs.get(CPU, 0)):
             if cacheable and request.equivalence_key in existing.rejected_keys:
                 continue
             if existing.try_add(request):
@@ -341,6 +342,13 @@ class _Pass:
         if not self._templates.usable:
             return NodePoolRefusals(overall=NO_INSTANCE_TYPES)
         return self._make_node(request, cacheable=cacheable)
+
+    def _nodes_with_cpu(self, cpu_milli: int) -> list[ExistingNode]:
+        """Return the nodes that had so much cpu free before the pass. In a full cluster, few do."""
+        if cpu_milli not in self._with_cpu:
+            nodes = [node for node in self.existing if node.source.free_cpu_milli >= cpu_milli]
+            self._with_cpu[cpu_milli] = nodes
+        return self._with_cpu[cpu_milli]
 
     def _make_node(self, request: PodToProvision, *, cacheable: bool) -> NodePoolRefusals | None:
         reasons: dict[str, NodePoolRefusal] = {}

@@ -11,6 +11,7 @@ from kschedx.api.karpenter import NodeClaim
 from kschedx.api.meta import StringMap
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint
 from kschedx.api.pod import Pod
+from kschedx.api.quantity import CPU
 from kschedx.api.record import cached_property
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.requirements import (
@@ -157,6 +158,10 @@ class StateNode:
     def free(self) -> ResourceAmounts:
         """The resources that no pod on the node requests."""
         return room.subtract(self.allocatable, room.total(*map(room.requests_of, self.pods)))
+
+    @cached_property
+    def free_cpu_milli(self) -> int:
+        return self.free.get(CPU, 0)
 
     @cached_property
     def taken_by_daemons(self) -> ResourceAmounts:

@@ -5,11 +5,12 @@ if it cannot be about another pool.
 """
 
 import enum
-from typing import Final
+from typing import Final, Protocol
 
 from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node
+from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, replace
 from kschedx.api.words import format_count, join_names, noun_and_names
@@ -402,3 +403,9 @@ def _name_taints(event: Reported) -> str:
     """Return words such as "the taint gpu=true", or "a taint" if the event names none."""
     names = sorted({"=".join(filter(None, found)) for found in _TAINT.findall(event.text)})
     return f"the {noun_and_names('taint', names)}" if names else "a taint"
+
+
+class ReplayAutoscaler(Protocol):
+    """A function that predicts whether the cluster's autoscaler adds a node for a pod."""
+
+    def __call__(self, pod: Pod, /, *, with_fixes: bool = ...) -> ScaleUp: ...

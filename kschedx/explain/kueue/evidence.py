@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import partial
 from itertools import islice
 from typing import Final
 
@@ -24,7 +23,7 @@ from kschedx.engine.decision import decision_of
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.scale_up import ScaleUp
+from kschedx.explain.forecasts.scale_up import ReplayAutoscaler
 from kschedx.explain.kueue.owners import Queued, QueuedIndex
 from kschedx.kueue.replay import replay_admission
 from kschedx.kueue.results import (
@@ -98,7 +97,7 @@ class NodeCheck(Record):
     cluster: ClusterView
     scheduler_for: Callable[[Pod], Scheduler]
     server: Release
-    scale_up: Callable[[ClusterView, Pod], ScaleUp] | None
+    scale_up: Callable[[ClusterView], ReplayAutoscaler] | None
     """Replays the autoscaler for a pod; None if the cluster has none."""
 
     def pods_of(
@@ -149,7 +148,7 @@ class NodeCheck(Record):
                 attempt = scheduler.attempt(view, cluster)
                 if attempt.held is not None or decision_of(attempt).unknown_reason:
                     return None
-                scale_up = self.scale_up and partial(self.scale_up, cluster.with_waiting(view))
+                scale_up = self.scale_up and self.scale_up(cluster.with_waiting(view))
                 evidence = Evidence(attempt, cluster, replay_autoscaler=scale_up, planned=True)
                 return NodeFit(len(pods), number, evidence)
         return NodeFit(len(pods), len(pods))

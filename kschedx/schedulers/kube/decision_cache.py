@@ -19,7 +19,6 @@ from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import top_scorers
-from kschedx.engine.causes.cause import UNSCHEDULABLE
 from kschedx.engine.decision import Decision, decision_of
 from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.scheduler import Decisions, Scheduler
@@ -311,24 +310,24 @@ class DecisionCache(Decisions):
 
     def _preempt(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision:
         dry_runs = rejections.dry_runs
-        dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget))
-        before = dry_runs.count
-        outcomes = rejections.outcomes()
+        if dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget)):
+            rejections.with_preemption = None
+        if rejections.with_preemption is not None and not pod.is_nominated:
+            return rejections.with_preemption
+        before, outcomes = dry_runs.count, rejections.outcomes
         tried = {} if ineligible_cause(pod, cluster, outcomes) else outcomes
-        outdated = (
-            cluster.nodes[name]
-            for name, outcome in tried.items()
-            if outcome is UNSCHEDULABLE
-            and not dry_runs.has(cluster.nodes[name], rejections.filters.nominated)
-        )
+        nodes = (cluster.nodes[name] for name in tried)
+        outdated = (node for node in nodes if not dry_runs.has(node, rejections.filters.nominated))
         filters = rejections.filters_for(pod, cluster, outdated).reuse_for(pod, cluster)
         result = preempt(filters, cluster, outcomes, dry_runs.make, with_ties=self.with_ties)
         self.node_evaluations += dry_runs.count - before
-        return replace(
+        decision = replace(
             rejections.unschedulable_decision(),
             preemption=result,
             unknown_reason=result.error or result.unknown_reason,
         )
+        rejections.with_preemption = None if pod.is_nominated else decision
+        return decision
 
     def _place(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision | None:
         """Choose a node for the pod from cached filter results, and return the decision.

@@ -61,6 +61,8 @@ class Rejections:
         self.not_checked: set[str] = set()
         """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
         self._by_node: dict[str, _Rejection] = {}
+        self.outcomes: dict[str, Outcome] = {}
+        """The nodes on which preemption could help, as `preempt` takes them."""
         self._by_view: dict[Hashable, _Rejection] = {}
         """Cached filter results by NodeView, together with its nominated pods if it has any.
 
@@ -68,6 +70,8 @@ class Rejections:
         """
         self._totals: Counter[_Rejection] = Counter()
         self._refusal: Decision | None = None
+        self.with_preemption: Decision | None = None
+        """The decision for a pod that fits no node and is not nominated, while it stays valid."""
         # The first time, all nodes are new, and it pays to check those that are alike together.
         for group in () if filters.nominated else filters.traces(cluster, every=True).alike:
             nodes = map(cluster.nodes.__getitem__, group.causes)
@@ -102,6 +106,8 @@ class Rejections:
                 rejection = known[key] = _rejection_in(filters.trace(node, every=False))
             if self._by_node.get(node.name) != rejection:
                 self._record(node.name, rejection)
+            elif rejection[2] is Outcome.UNSCHEDULABLE:
+                self.with_preemption = None
         return len(changed)
 
     def completed_by(self, filters: Filters, cluster: ClusterView) -> Rejections:
@@ -113,6 +119,7 @@ class Rejections:
         whole.filters, whole.dry_runs = filters, self._dry_runs_with(filters.key())
         whole.fits, whole.not_checked = set(), set()
         whole._by_node, whole._totals = dict(self._by_node), self._totals.copy()
+        whole.outcomes = dict(self.outcomes)
         for name in self.fits:
             whole._record(name, _rejection_in(filters.trace(cluster.nodes[name], every=False)))
         return whole
@@ -123,9 +130,10 @@ class Rejections:
         return self.filters
 
     def _forget(self, name: str) -> None:
-        self._refusal = None
+        self._refusal = self.with_preemption = None
         self.fits.discard(name)
         self.not_checked.discard(name)
+        self.outcomes.pop(name, None)
         known = self._by_node.pop(name, None)
         if known is not None:
             self._totals[known] -= 1
@@ -135,6 +143,8 @@ class Rejections:
         if rejection[2] > Outcome.NOT_CHECKED:
             self._by_node[name] = rejection
             self._totals[rejection] += 1
+            if rejection[2] is Outcome.UNSCHEDULABLE:
+                self.outcomes[name] = Outcome.UNSCHEDULABLE
         else:
             self.fits.add(name)
             if rejection is not _FITS:
@@ -152,9 +162,6 @@ class Rejections:
             self._refusal = Decision((), frozenset(plugins), sort_by_count(causes), len(self.nodes))
         return self._refusal
 
-    def outcomes(self) -> dict[str, Outcome]:
-        return {name: known[2] for name, known in self._by_node.items()}
-
 
 def _rejection_in(trace: NodeTrace) -> _Rejection:
     first = trace.first
@@ -169,29 +176,38 @@ class _DryRuns:
     def __init__(self) -> None:
         self._known: dict[str, tuple[NodeView, Sequence[PodView], _DryRun]] = {}
         self._budgets: Mapping[str, PodDisruptionBudget] = {}
+        self._candidates: dict[str, set[str]] = {}
+        """The namespaces of the pods that could be evicted, for each node where that helps."""
         self.count = 0
         """Number of dry runs computed so far, not counting cache hits."""
 
-    def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
-        """Forget the candidates whose pods may be covered by a budget that has changed."""
+    def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> bool:
+        """Forget the candidates whose pods a changed budget may cover. Return whether any did."""
         before, self._budgets = self._budgets, budgets
-        if before == budgets:
-            return
-        changed = (key for key in {*before, *budgets} if before.get(key) is not budgets.get(key))
-        namespaces = {key.partition("/")[0] for key in changed}
-        self._known = {
-            name: (node, held, result)
-            for name, (node, held, result) in self._known.items()
-            if not isinstance(result, Candidate)
-            or namespaces.isdisjoint([pod.namespace for pod in (*result.victims, *result.spared)])
-        }
+        if before is budgets or not self._candidates:
+            return False
+        keys = (key for key in {*before, *budgets} if before.get(key) is not budgets.get(key))
+        changed = {key.partition("/")[0] for key in keys}
+        outdated = [
+            name
+            for name, namespaces in self._candidates.items()
+            if not namespaces.isdisjoint(changed)
+        ]
+        for name in outdated:
+            del self._known[name], self._candidates[name]
+        return bool(outdated)
 
     def make(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
         """Return the result of `dry_run` for the node, from the cache if it is still valid."""
         if not self.has(node, filters.nominated):
             self.count += 1
             held = filters.nominated.get(node.name, ())
-            self._known[node.name] = node, held, dry_run(filters, node, budgets)
+            result = dry_run(filters, node, budgets)
+            self._known[node.name] = node, held, result
+            self._candidates.pop(node.name, None)
+            if isinstance(result, Candidate):
+                pods = (*result.victims, *result.spared)
+                self._candidates[node.name] = {pod.namespace for pod in pods}
         return self._known[node.name][2]
 
     def has(self, node: NodeView, nominated: Nominated) -> bool:
