@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from functools import partial
 
+from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.api.kueue import QUEUE_LABEL
@@ -43,6 +44,7 @@ from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, Source
 
 
+@with_work_limit
 def check(  # noqa: PLR0913
     snapshot: Snapshot,
     change: ManifestChange,

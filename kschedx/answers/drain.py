@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final
 
+from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
@@ -65,6 +66,7 @@ class DrainPlan(Record):
     fixes: bool = True
 
 
+@with_work_limit
 def simulate_drain(
     snapshot: Snapshot,
     nodes: Sequence[str],
@@ -87,9 +89,7 @@ def simulate_drain(
         plan.timing,
     )
     order = "worst" if len(nodes) > _MAX_NODES_FOR_ORDER_SEARCH else "both"
-    explored = explore(
-        lambda choices: maintenance.simulate(choices, on_progress), control_plane.decisions, order
-    )
+    explored = explore(lambda choices: maintenance.simulate(choices, on_progress), order)
     seen = outlook(explored, on_progress)
     if seen.best is None and seen.worst.succeeds:
         seen.worst.doubt_undecided_pods()
@@ -143,8 +143,6 @@ def simulate_drain(
         return report
     found = drain_fixes(stuck, tuple(blocking.values()))
     fixes, avoid = found.items, found.avoid
-    if found.limit_hit and len(fixes) < MAX_FIXES:
-        report = replace(report, story=(*report.story, found.limit_sentence))
     accepted = refusal_fixes(
         stuck, {owner: None for key in blocking for owner in stuck.refusals(key)}
     )

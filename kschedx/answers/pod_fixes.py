@@ -17,7 +17,7 @@ from kschedx.cluster.node_kinds import is_autopilot, is_one_computer
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision
 from kschedx.ecosystem.service_pods import service_of
-from kschedx.engine.scheduler import Ability, Budget, Scheduler
+from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.diagnoses.common_steps import wait_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.waiting import RolloutStuck
@@ -243,16 +243,7 @@ class PodFixSearch(Record, dict=True):
         may_move = (lambda _: True) if is_stuck and not self.is_second else None
         checks = self._allows, self._rolls_out, self._adds_node_for
         hints = Hints(first, *checks, may_move, evidence.never_met)
-        fixes = search(hints=hints, thorough=thorough)
-        used_up = "_budget" in vars(self) and self._budget.used_up
-        return replace(fixes, limit_hit=True) if used_up else fixes
-
-    @cached_property
-    def _budget(self) -> Budget:
-        """The budget of the rollouts that the fixes would start. It loads the simulator."""
-        from kschedx.simulate.scenarios.stopped_rollout import rollout_budget
-
-        return rollout_budget(self.control_plane())
+        return search(hints=hints, thorough=thorough)
 
     def _rolls_out(self, edits: Edits) -> bool | None:
         """Return whether the workload's rollout completes with these edits; None if unknown."""
@@ -262,7 +253,7 @@ class PodFixSearch(Record, dict=True):
             return True
         from kschedx.simulate.scenarios.stopped_rollout import rolls_out
 
-        return rolls_out(edits, pod, workload, cluster, self.control_plane(), budget=self._budget)
+        return rolls_out(edits, pod, workload, cluster, self.control_plane())
 
     def _adds_node_for(self, running: Pod) -> bool:
         """Return whether an autoscaler would add a node for the replacement of a running pod."""

@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final, Self
 
+from kschedx.answers.limited import with_work_limit
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import find_resource
 from kschedx.answers.setup import Setup
@@ -32,6 +33,7 @@ _KINDS: Final = (PodGroup, Queue, VolcanoJob)
 _MAX_FIXES: Final = 3
 
 
+@with_work_limit
 def why_group_or_queue(
     snapshot: Snapshot, question: WhyQuestion, setup: Setup, on_progress: OnProgress = no_progress
 ) -> PodGroupReport | QueueReport | None:

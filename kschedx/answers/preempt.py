@@ -7,6 +7,7 @@ what to do next.
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.answers.limited import with_work_limit
 from kschedx.answers.replay import AllReplays, Replay
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named
@@ -58,6 +59,7 @@ class PreemptQuestion(Record):
     with_fixes: bool = True
 
 
+@with_work_limit
 def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> PreemptReport:
     """Simulate preemption for one pod.
 

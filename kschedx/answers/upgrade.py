@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
+from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
@@ -97,6 +98,7 @@ class UpgradeOptions(Record):
     """The function that runs the simulations of many workloads, possibly in parallel."""
 
 
+@with_work_limit
 def simulate_upgrade(
     snapshot: Snapshot,
     steps: Sequence[Rollable],
@@ -222,7 +224,7 @@ def simulate_upgrade(
 
 def _explore(rollout: Rollout, options: UpgradeOptions) -> Exploration[SimulatedRollout]:
     """Try the orders of events. In one more, the rollout ends before an autoscaler ends a dip."""
-    explored = explore(rollout.simulate, rollout.control_plane.decisions, options.order)
+    explored = explore(rollout.simulate, options.order)
     item, dip = rollout.steps[0], options.dips.get(rollout.owner)
     if explored.best.succeeds or options.order == "worst" or dip is None:
         return explored
@@ -267,7 +269,7 @@ def _with_fixes(report: RolloutReport, stuck: StuckRollout, pods: Sequence[Pod])
         report,
         searched=True,
         already_pending=min(pending, default=""),
-        warnings=(*report.warnings, *filter(None, [fixes.later_obstacle, fixes.limit_sentence])),
+        warnings=(*report.warnings, *filter(None, [fixes.later_obstacle])),
         suspects=_suspects(stuck),
         fixes=fixes.items,
         with_fixes=fixes.runs,

@@ -10,6 +10,7 @@ from collections.abc import Container, Iterable, Iterator
 from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.excerpt_subject import only_subject
+from kschedx.answers.limited import with_work_limit
 from kschedx.answers.replay import AllReplays, Explained, Replay, map_pending, pods_in
 from kschedx.answers.resource_pods import ResourcePods, find_resource
 from kschedx.answers.setup import Setup
@@ -84,6 +85,7 @@ class WhyQuestion(Record):
     """The function that computes the explanations of many pods, possibly in parallel."""
 
 
+@with_work_limit
 def why(
     snapshot: Snapshot,
     question: WhyQuestion,
@@ -323,7 +325,8 @@ def _explain_all(
                 with_drift=False,
             )
 
-        return map_pending(replays, pods, work, question.spread)
+        # Searches share the work limit, which other processes could not draw on.
+        return map_pending(replays, pods, work, map_sequentially if with_fixes else question.spread)
 
     first = sorted(pending)[:1]  # it leads its group, so a search now saves a second replay
     explained = explain(pending.values(), first)

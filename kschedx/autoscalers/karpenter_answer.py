@@ -17,6 +17,7 @@ from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, milli, whole
 from kschedx.api.record import cached_property, replace
 from kschedx.api.selectors import IN
 from kschedx.api.words import OnProgress, no_progress
+from kschedx.api.work import SearchKind
 from kschedx.autoscalers.autoscaler import AddedNode, new_names
 from kschedx.autoscalers.catalogue import Catalogue, node_class_of
 from kschedx.autoscalers.cluster_autoscaler import rejection
@@ -84,8 +85,6 @@ _SKIPPED: Final = {
     candidates.STATIC: "it keeps a fixed number of nodes",
     candidates.BEING_DELETED: "it is being deleted",
 }
-_MAX_PLANNED_PODS: Final = 2000
-"""The budget of the search for a change of one NodePool: the pending pods of all its passes."""
 
 
 class KarpenterAnswers:
@@ -141,9 +140,7 @@ class KarpenterAnswers:
         reason = _why_ignored(planned, pod, snapshot)
         if reason:
             return replace(base, reason=reason)
-        waiting = len(planned.refused) + sum(len(node.pods) for node in planned.new)
-        limits = SearchLimits(max_fixes=1, max_trials=_MAX_PLANNED_PODS // max(waiting, 1))
-        answers = tuple(self._answers(planned, pod, snapshot, limits if with_fixes else None))
+        answers = tuple(self._answers(planned, pod, snapshot, with_fixes=with_fixes))
         stopped = (
             (
                 "the search stopped at its limit, "
@@ -226,14 +223,14 @@ class KarpenterAnswers:
             yield "Karpenter's own event lists three possible causes; the one above is the true one"
 
     def _answers(
-        self, planned: Plan, pod: Pod, snapshot: Snapshot, limits: SearchLimits | None
+        self, planned: Plan, pod: Pod, snapshot: Snapshot, *, with_fixes: bool
     ) -> Iterator[GroupAnswer]:
         request = request_of(pod, snapshot, self._provisioner.settings)
         for name, reason in planned.refusals_of(pod).items():
             template = planned.templates[name]
             edits = list(_remedies(reason, template, request))
             problem = _NodePoolProblem(edits, pod, self._cluster, snapshot, self._plan)
-            found = search(problem, limits) if limits and edits else Fixes()
+            found = search(problem, SearchLimits(max_fixes=1)) if with_fixes and edits else Fixes()
             fix = next(iter(found.items), None)
             edit = fix.edits[0] if fix is not None else None
             unread = self._zones_unread(reason, template)
@@ -324,6 +321,7 @@ class _NodePoolProblem(FixProblem[Trial]):
     snapshot: Snapshot
     """The cluster's snapshot, with the pod marked as unschedulable."""
     make_plan: Callable[[Snapshot], Plan]
+    kind = SearchKind.NODE_POOL_CHANGES
 
     def trials(self) -> Iterator[Trial]:
         return (Trial((edit,)) for edit in self.edits)

@@ -14,6 +14,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property
 from kschedx.api.selectors import Selector
+from kschedx.api.work import Units, charge
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms, required_anti_terms
 from kschedx.cluster.clock import Calendar, latest_time
@@ -64,6 +65,7 @@ class ClusterView:
 
         This view must show the pods and nodes of its own snapshot, as one from `of` does.
         """
+        charge(Units.NODE_OR_POD_PASSED * len(snapshot.all(Pod)))
         pods, nodes = snapshot.all(Pod), snapshot.all(Node)
         names = set(self.snapshot.changed_keys(Node, snapshot))
         for key in self.snapshot.changed_keys(Pod, snapshot):
@@ -191,6 +193,7 @@ class ClusterView:
 
     def select(self, namespace: str, selector: Selector) -> dict[str, list[PodView]]:
         """Return the bound pods of this namespace that match the selector, by node name."""
+        charge(Units.NODE_OR_POD_PASSED * len(self.pods_in_namespace(namespace)))
         nodes, exact = self.nodes, frozenset(selector.exact)
         return {
             name: found
@@ -264,6 +267,7 @@ class ClusterView:
             indexes = self.nodes, waiting, self._by_namespace
             new = ClusterView(self.snapshot, self.accounting, *indexes)
             return self._copy_cache_to(new, _NODE_CACHES)
+        charge(Units.CLUSTER_CHANGED)
         changed = dict(self.nodes)
         by_namespace = dict(self._by_namespace)
         touched: dict[str, dict[str, Sequence[PodView]]] = {}

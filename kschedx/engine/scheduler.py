@@ -207,17 +207,6 @@ class Scheduler:
         raise NotImplementedError
 
 
-class Budget:
-    """A limit on the node evaluations that simulations cost from now on."""
-
-    def __init__(self, decisions: Decisions, limit: int) -> None:
-        self._decisions, self._end = decisions, decisions.node_evaluations + limit
-
-    @property
-    def used_up(self) -> bool:
-        return self._decisions.node_evaluations > self._end
-
-
 class Decisions:
     """The interface through which simulations ask a scheduler where it would place pods.
 
@@ -227,17 +216,11 @@ class Decisions:
 
     def __init__(self, scheduler: Scheduler) -> None:
         self.scheduler = scheduler
-        self.node_evaluations = 0
-        """How many times a pod has been evaluated against a node so far.
-
-        This measures the work done, independently of the machine's speed.
-        """
         self.with_ties = True
         """Whether a preemption must name all its best nodes. The first alone is faster to find."""
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         """Try to schedule these pending pods together; return the decisions by pod key."""
-        self.node_evaluations += len(pods) * len(cluster.nodes)
         attempts = self.scheduler.session(pods, cluster, every_rule=False)
         return {key: decision_of(attempt) for key, attempt in attempts.items()}
 

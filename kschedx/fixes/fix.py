@@ -9,7 +9,7 @@ from kschedx.api.json_patch import apply_patch
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, as_sentence, format_count, join_names
+from kschedx.api.words import agree, as_sentence, join_names
 from kschedx.api.workloads.job import CronJob
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.ownership import template_owner
@@ -217,14 +217,14 @@ class MoveOutcome(enum.StrEnum):
     The scheduler places each moved pod.
     """
     LIMIT = "limit"
-    """The search has used up its budget of work."""
+    """The search has left out some ways, as at the work limit."""
 
 
 _NO_MOVES: Final[Mapping[MoveOutcome | None, str]] = {
     MoveOutcome.NONE: (
         "kschedx has tried all its ways to move up to five pods, and none makes room."
     ),
-    MoveOutcome.LIMIT: "The search for pods to move stopped at its limit, so a way may exist.",
+    MoveOutcome.LIMIT: "kschedx has not tried all ways to move pods, so one may exist.",
 }
 
 
@@ -237,7 +237,7 @@ class Fixes(Record):
     replays: int = 0
     """Number of sets of edits that were replayed."""
     limit_hit: bool = False
-    """Whether the search stopped at its limit, so that other fixes may exist."""
+    """Whether the search stopped at the work limit, so that other fixes may exist."""
     moves: MoveOutcome | None = None
     """How the search for pods to move has ended; null if there was none."""
 
@@ -274,13 +274,6 @@ class Fixes(Record):
     def why_no_moves(self) -> str:
         """The sentence on a search for pods to move that has found none; otherwise empty."""
         return _NO_MOVES.get(self.moves, "")
-
-    @property
-    def limit_sentence(self) -> str:
-        """A note that the search stopped early, so other fixes may exist; empty if it did not."""
-        replays = format_count(self.replays, "replay")
-        stopped = f"The search stopped after {replays}, so other changes may help too."
-        return stopped if self.limit_hit else ""
 
 
 def fix_by_number(fixes: Sequence[Fix], number: int) -> Fix:

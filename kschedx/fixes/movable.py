@@ -13,6 +13,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.api.record import Record, cached_property
 from kschedx.api.release import Release
+from kschedx.api.work import Units, charge
 from kschedx.api.workloads.workload import REVISION_LABEL, Workload
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
@@ -58,6 +59,7 @@ class Movable(Record, dict=True):
     def price(self, view: PodView) -> Price | None:
         """Return what it costs to move the pod; None if it must stay."""
         if view.key not in self._prices:
+            charge(Units.MOVE_PRICED)
             price = self._price(view) if self._may_move(view) else None
             # No work or uptime of a more important pod is given up.
             is_spared = view.priority > self.waiting.priority and price is not Price.HARMLESS

@@ -6,7 +6,6 @@ each replacement. When a freed node is uncordoned, other waiting pods get the fi
 
 from __future__ import annotations
 
-import math
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cached_property, reduce
 from itertools import islice, zip_longest
@@ -15,6 +14,7 @@ from typing import Final
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, replace
+from kschedx.api.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.pod_view import PodView
@@ -34,9 +34,6 @@ from kschedx.fixes.spare_room import SpareRoom
 MAX_MOVES: Final = 5
 MAX_HARMLESS_MOVES: Final = 3
 """Up to this many harmless moves come before new nodes."""
-_MAX_WORK: Final = 100_000
-"""The budget of one search for each number of moves, in checks of a pod on a node."""
-_WORK_PER_ATTEMPT: Final = 40
 _MAX_SETS_PER_NODE: Final = 24
 
 
@@ -74,10 +71,6 @@ class _State(Record):
         return frozenset((move.pod, move.place) for move in self.moves), self.cordoned
 
 
-class _OutOfWorkError(Exception):
-    pass
-
-
 class MoveSearch:
     """One search, for some waiting pods of the same workload or the same cause."""
 
@@ -108,7 +101,6 @@ class MoveSearch:
         self._rivals = [pod for pod in others if pod.priority >= lowest]
         self._rivals.sort(key=lambda pod: (-pod.priority, pod.key))
         self._max_price = Price.HARMLESS
-        self._work_left = 0.0
         self._was_cut_short = False
         self._seen: set[object] = set()
         self._removals: dict[object, Removals | None] = {}
@@ -140,7 +132,6 @@ class MoveSearch:
         """Return the moves of these pods, with all their nodes cordoned; none if one cannot fit."""
         pods = list(filter(None, map(self._start.cluster.find, keys)))
         nodes = tuple(dict.fromkeys(pod.pod.spec.node_name for pod in pods))
-        self._work_left = math.inf
         end = next(self._move_all(tuple(pods), self._with_cordons(self._start, nodes), 0), None)
         return () if end is None else self._plan(end).moves
 
@@ -148,17 +139,16 @@ class MoveSearch:
         self._max_price, self._was_cut_short = max_price, False
         if Ability.FILTER_NODE not in self._scheduler.abilities:
             return MovePlan(MoveOutcome.LIMIT)
-        if not self._room.may_suffice(self.waiting, self._first_nodes(), self._is_allowed):
-            return MovePlan(MoveOutcome.NONE)
-        for limit in range(1, max_moves + 1):
-            self._work_left, self._seen = _MAX_WORK, set()
-            try:
+        with Allowance(SearchKind.MOVES):
+            if not self._room.may_suffice(self.waiting, self._first_nodes(), self._is_allowed):
+                return MovePlan(MoveOutcome.NONE)
+            for limit in range(1, max_moves + 1):
+                self._seen = set()
                 end = next(self._place_all(self._start, limit), None)
-            except _OutOfWorkError:
-                end, self._was_cut_short = None, True
-            if end is not None and end.moves:
-                return self._plan(end)
-        return MovePlan(MoveOutcome.LIMIT if self._was_cut_short else MoveOutcome.NONE)
+                if end is not None and end.moves:
+                    return self._plan(end)
+            return MovePlan(MoveOutcome.LIMIT if self._was_cut_short else MoveOutcome.NONE)
+        return MovePlan(MoveOutcome.LIMIT)
 
     def _first_nodes(self) -> Iterator[str]:
         """Yield the nodes that the waiting pods could get, and those of the suspects."""
@@ -190,11 +180,6 @@ class MoveSearch:
         nodes = tuple(node for key, node in end.placed if key in keys)
         others = tuple(key for key, _ in end.placed if key not in keys)
         return MovePlan(MoveOutcome.FOUND, tuple(moves), nodes, others)
-
-    def _spend(self, work: float) -> None:
-        self._work_left -= work
-        if self._work_left < 0:
-            raise _OutOfWorkError
 
     # The search. Each function yields states with at most `limit` moves in all.
 
@@ -254,8 +239,8 @@ class MoveSearch:
                 yield pods[0].pod.spec.node_name, pods
         names = self._room.open_nodes(pod).difference(state.cordoned)
         nodes = [node for name, node in cluster.nodes.items() if name in names]
-        self._spend(len(nodes) / 4)
         for size in range(1, left + 1):
+            charge(Units.NODE_OR_POD_PASSED * len(nodes))
             options = [
                 (node.name, pods)
                 for node in nodes
@@ -266,7 +251,7 @@ class MoveSearch:
             options.sort(key=lambda option: self._rank(option[1]))
             later = []
             for name, pods in options:
-                self._spend(size)
+                stop_if_out_of_work()
                 homeless = sum(not self._room.has_place(each, name, cluster) for each in pods)
                 if not homeless:
                     yield name, pods
@@ -280,8 +265,10 @@ class MoveSearch:
         return self._fewest[key]
 
     def _sets(self, pod: PodView, state: _State, node: NodeView, size: int) -> list[Pods]:
+        stop_if_out_of_work()
         key = pod.key, state.key, node.name, self._max_price
         if key not in self._removals:
+            charge(Units.NODE_OR_POD_PASSED * len(node.pods))
             rules = state.cluster.cached_for_pods(self._rules, pod)
             pods = (each for each in node.pods if self._is_allowed(each))
             free = tuple(each for each in pods if not is_affinity_partner(pod, each, state.cluster))
@@ -290,7 +277,7 @@ class MoveSearch:
             return []
         sets = list(islice(removals.of_size(size), _MAX_SETS_PER_NODE))
         self._was_cut_short |= len(sets) == _MAX_SETS_PER_NODE
-        self._spend(1 + len(sets) + size * size / 4)
+        charge(Units.PODS_CHOSEN_TO_MOVE * size * len(sets))
         return sets
 
     def _rules(self, cluster: ClusterView, pod: PodView) -> Rules | None:
@@ -341,7 +328,6 @@ class MoveSearch:
 
     def _winners(self, pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
         attempt = quick_attempt(pod, cluster, self._scheduler)
-        self._spend(attempt.node_count + len(cluster.nodes) / 4 + _WORK_PER_ATTEMPT)
         return attempt.winners if attempt.outcome is Outcome.FITS else ()
 
     def _with_waiting_placed(self, state: _State, node: str) -> _State:

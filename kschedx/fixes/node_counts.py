@@ -13,6 +13,7 @@ from typing import Final
 
 from kschedx.api.quantity import PODS
 from kschedx.api.record import Record, replace
+from kschedx.api.work import MAX_WORK_OF_DETAIL
 from kschedx.cluster.home import Home
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.node_view import NodeView
@@ -22,14 +23,8 @@ from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.edits.added_nodes import AddNode, needs_zone
-from kschedx.fixes.placing import quick_attempt
+from kschedx.fixes.placing import quick_attempt, work_to_place
 
-_MAX_PAIRS: Final = 60_000
-"""The limit on pods times nodes for one replay of all pods. Beyond it, the number is estimated."""
-_MAX_OLD_NODES: Final = 1000
-"""Beyond this, the number is estimated for pods whose rules span nodes, such as a spread."""
-_PAIRS_PER_ATTEMPT: Final = 30
-"""What an attempt costs before it checks any node, in checks of a pod on a node."""
 _MAX_CHECKED_KINDS: Final = 300
 """The number of kinds of other waiting pods that are checked against a new node."""
 
@@ -121,7 +116,7 @@ def _most_free(cluster: ClusterView, nodes: frozenset[str]) -> Mapping[str, int]
 
 def count_placed(pods: Sequence[PodView], cluster: ClusterView, scheduler: Scheduler) -> int | None:
     """Return how many of these waiting pods get a node together; None if they are too many."""
-    if len(pods) * (len(cluster.nodes) + _PAIRS_PER_ATTEMPT) > _MAX_PAIRS:
+    if work_to_place(len(pods), len(cluster.nodes)) > MAX_WORK_OF_DETAIL:
         return None
     count = 0
     for pod in _in_queue_order(pods):
@@ -208,9 +203,8 @@ class _Placer:
 
     def is_too_slow(self, new_nodes: int) -> bool:
         """Return whether one replay of all pods is more work than a number is worth."""
-        old_nodes = len(self._start.nodes)
-        pairs = len(self._pods) * (old_nodes + new_nodes + _PAIRS_PER_ATTEMPT)
-        return pairs > _MAX_PAIRS or old_nodes > _MAX_OLD_NODES
+        nodes = len(self._start.nodes) + new_nodes
+        return work_to_place(len(self._pods), nodes) > MAX_WORK_OF_DETAIL
 
     def place(self, counts: dict[AddNode, int], *, grow: bool) -> frozenset[str]:
         """Return the pods that get a node. With `grow`, add to `counts` what the others need."""

@@ -3,6 +3,7 @@
 from itertools import islice
 from typing import Final
 
+from kschedx.api.work import Units
 from kschedx.cluster.home import Home
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -29,3 +30,9 @@ def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> A
         if attempt.winners or len(sample) < _SAMPLE:
             return attempt
     return scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False)
+
+
+def work_to_place(pods: int, nodes: int) -> int:
+    """Return the work that it takes to schedule this many pods, one after the other."""
+    per_node = Units.NODE_FILTERED + Units.NODE_SCORED
+    return pods * (Units.RULES_PREPARED + Units.CLUSTER_CHANGED + per_node * nodes)

@@ -16,6 +16,7 @@ from kschedx.api.scheduling import PriorityClass
 from kschedx.api.similar import closest_names
 from kschedx.api.volcano import PodGroup, Queue
 from kschedx.api.words import agree, format_count
+from kschedx.api.work import stop_if_out_of_work
 from kschedx.cluster.pod_groups import job_of, pods_of_job
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.batch import Batch, Group
@@ -52,14 +53,6 @@ from kschedx.fixes.harm import group_harm, harm
 from kschedx.fixes.new_nodes import node_like
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 
-_MAX_SESSIONS: Final = 24
-_MIN_SESSIONS: Final = 4
-_MAX_POD_NODE_PAIRS: Final = 100_000_000
-"""The maximum amount of work in one search for fixes for a pod group.
-
-Work is counted as pending pods * nodes * simulated scheduling sessions. A large cluster therefore
-gets fewer sessions.
-"""
 MAX_QUEUE_WEIGHT: Final = 1024
 _CAPACITY_CAUSES: Final = (BeyondDeserved, ClusterFull, ClusterOvercommitted, QueueFull)
 """The reasons for a pod group to wait that adding nodes may remove, such as a full queue."""
@@ -88,24 +81,20 @@ def fixes_for_group(
     `batch` is the result of the session without any edit.
     """
     problem = _GroupProblem(batch.groups[key], batch, cluster, scheduler, server)
-    fixes = search(problem, SearchLimits(max_work=problem.max_sessions))
-    return advise(replace(fixes, replays=problem.work), problem.member(), cluster)
+    fixes = search(problem, SearchLimits())
+    return advise(replace(fixes, replays=problem.sessions), problem.member(), cluster)
 
 
 @dataclass
 class _GroupProblem(FixProblem[Trial]):
-    """The search for fixes for a pod group. Its work is counted in scheduling sessions."""
+    """The search for fixes for a pod group."""
 
     group: Group
     batch: Batch
     cluster: ClusterView
     scheduler: Scheduler
     server: Release
-
-    @property
-    def max_sessions(self) -> int:
-        size = max(1, len(self.cluster.waiting) * len(self.cluster.nodes))
-        return max(_MIN_SESSIONS, min(_MAX_SESSIONS, _MAX_POD_NODE_PAIRS // size))
+    sessions: int = 0
 
     def trials(self) -> Iterator[Trial]:
         return (Trial(self._copies(edit)) for edit in self._candidates())
@@ -175,10 +164,10 @@ class _GroupProblem(FixProblem[Trial]):
         before = queue.spec.weight
         low, high = before, max(2, before * 2)
         while self._outcome(RaiseWeight(queue.name, before, high)) is None:
-            if high >= MAX_QUEUE_WEIGHT or self.work >= self.max_sessions // 2:
+            if high >= MAX_QUEUE_WEIGHT:
                 return None
             low, high = high, high * 2
-        while high - low > 1 and self.work < self.max_sessions // 2:
+        while high - low > 1:
             middle = (low + high) // 2
             if self._outcome(RaiseWeight(queue.name, before, middle)) is not None:
                 high = middle
@@ -331,7 +320,8 @@ class _GroupProblem(FixProblem[Trial]):
         return _Outcome(started or len(evicting), batch) if started or evicting else None
 
     def _session(self, cluster: ClusterView) -> Batch:
-        self.work += 1
+        stop_if_out_of_work()
+        self.sessions += 1
         return self.scheduler.batch(cluster)
 
     def _with_pods(self, cluster: ClusterView) -> ClusterView | None:

@@ -10,6 +10,7 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, join_names
+from kschedx.api.work import detail_limit, limit_of_its_own
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.home import Home
@@ -41,22 +42,12 @@ from kschedx.fixes.order import Order, sort_key
 from kschedx.fixes.placing import quick_attempt
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 
-_MAX_TRIALS: Final = 60
-"""Maximum number of sets of edits that one search replays."""
-_MAX_ATTEMPTS: Final = 150
-"""Maximum number of scheduling attempts in one search, including those of replacement pods."""
 _MAX_DELETION_TRIALS: Final = 6
 _MAX_COMPLETIONS: Final = 6
 """Maximum number of further changes to try if a correction is not enough."""
 _MAX_FIXES: Final = 3
 _MAX_HARMFUL: Final = 2
 _MAX_FIXES_IF_THOROUGH: Final = 15
-_LARGE_CLUSTER_NODES: Final = 1000
-"""With more nodes, simulations are slow, so the search looks for fewer fixes."""
-_MAX_FIXES_IN_LARGE_CLUSTER: Final = 2
-_MAX_COUNTED_PODS: Final = 300
-_MAX_COUNTED_PAIRS: Final = 15_000
-"""Limits on the pods, and on pods times nodes, that are scheduled to count whom a fix helps."""
 _MAX_UNCORDONS: Final = 12
 _OPENS_NODE: Final = (
     Uncordon,
@@ -101,15 +92,9 @@ def fixes_for_pod(
     If two fixes rank equally, the one that helps more pods of the same controller comes first. With
     `thorough`, a second search adds more fixes.
     """
-    large = len(cluster.nodes) > _LARGE_CLUSTER_NODES
     siblings = _siblings(attempt.pod.pod, cluster)
     problem = partial(_PodProblem, attempt, cluster, scheduler, siblings)
-    limits = SearchLimits(
-        max_fixes=_MAX_FIXES_IN_LARGE_CLUSTER if large else _MAX_FIXES,
-        max_per_kind=1,
-        max_trials=_MAX_TRIALS,
-        max_work=_MAX_ATTEMPTS,
-    )
+    limits = SearchLimits(max_fixes=_MAX_FIXES, max_per_kind=1)
     first = search(problem(hints), limits)
     if hints.may_move is not None:
         first = MoveProblem(attempt, siblings, cluster, scheduler, hints.may_move).add_to(first)
@@ -117,7 +102,8 @@ def fixes_for_pod(
     if not thorough:
         return replace(first, avoid=first.avoid[:_MAX_HARMFUL])
     limits = replace(limits, max_fixes=_MAX_FIXES_IF_THOROUGH, max_per_kind=2)
-    more = search(problem(replace(hints, anywhere=True)), limits, known=first.items)
+    with limit_of_its_own():  # or it would change the fixes of the next pod
+        more = search(problem(replace(hints, anywhere=True)), limits, known=first.items)
     items = (*first.items, *(replace(fix, extra=True) for fix in more.items))
     return replace(more, items=items, moves=first.moves, avoid=more.avoid[:_MAX_FIXES_IF_THOROUGH])
 
@@ -125,10 +111,11 @@ def fixes_for_pod(
 def deletion_that_helps(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Fix | None:
     """Return the smallest deletion of lower-priority pods that gets the pod a node, or None."""
     problem = _PodProblem(attempt, cluster, scheduler, (), Hints())
-    # This runs for every pod of an overview, and each trial schedules twice on all nodes.
-    trials = 1 if len(cluster.nodes) > _LARGE_CLUSTER_NODES else _MAX_DELETION_TRIALS
-    deletions = islice(deletion_candidates(attempt, cluster), trials)
-    return next(filter(None, map(problem.schedule, deletions)), None)
+    is_enough = detail_limit(1 / 20)  # this runs for every pod of an overview
+    for edits in islice(deletion_candidates(attempt, cluster), _MAX_DELETION_TRIALS):
+        if (fix := problem.schedule(edits)) or is_enough():
+            return fix
+    return None
 
 
 def _siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
@@ -146,7 +133,7 @@ def _siblings(pod: Pod, cluster: ClusterView) -> tuple[Pod, ...]:
 
 
 class _PodProblem(FixProblem[Trial]):
-    """The search for fixes for a pending pod. Its work is counted in scheduling attempts."""
+    """The search for fixes for a pending pod."""
 
     def __init__(
         self,
@@ -234,10 +221,8 @@ class _PodProblem(FixProblem[Trial]):
         fix = self._without_needless_step(edits)
         if fix is None:
             return None
-        work = self.work
         if len(more := self._with_more_uncordons(fix.edits)) > len(fix.edits):
             fix = self.schedule(more) or fix
-        self.work = work  # counting many siblings must not end the search for other fixes
         forced = [edit for edit in fix.edits if self._is_forced_cut(edit)]
         if not fix.harm:
             harm_in = partial(harm, fix.edits, self.pod, self.cluster, forced=forced)
@@ -317,7 +302,6 @@ class _PodProblem(FixProblem[Trial]):
         """
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         if self._adds_useless_node(edits, cluster):
-            self.work += 1
             return None
         raised = any(isinstance(edit, RaisePriority) for edit in edits)
         preempts = raised or (self._may_preempt and all(isinstance(e, _OPENS_NODE) for e in edits))
@@ -387,7 +371,6 @@ class _PodProblem(FixProblem[Trial]):
         return rules is not None and not rules.fits(node)
 
     def _attempt(self, pod: PodView, cluster: ClusterView, *, dry_runs: bool = False) -> Attempt:
-        self.work += 1
         if dry_runs:
             return self.scheduler.attempt(pod, cluster, every_rule=False)
         return quick_attempt(pod, cluster, self.scheduler)
@@ -515,14 +498,6 @@ class _PodProblem(FixProblem[Trial]):
         """The number of waiting siblings that get a node without any fix."""
         return 0 if self._are_alike else self._count_placed(()) or 0
 
-    @property
-    def _countable(self) -> int:
-        """The number of pods that may be scheduled for one count."""
-        nodes = len(self.cluster.nodes)
-        if nodes > _LARGE_CLUSTER_NODES:
-            return 0
-        return min(_MAX_COUNTED_PODS, _MAX_COUNTED_PAIRS // max(nodes, 1))
-
     @cached_property
     def _are_alike(self) -> bool:
         """Whether no sibling can fit once one of them does not."""
@@ -543,14 +518,12 @@ class _PodProblem(FixProblem[Trial]):
 
         The pod being fixed is included, and is scheduled first. Return None if there are too many.
         """
-        if not self._countable:
-            return None
-        cluster, work = self.cluster, self.work
+        cluster, is_enough = self.cluster, detail_limit()
         for edit in edits:
             _, cluster = edit.apply(self.pod, cluster)
         placed = 0
         for pod in (self.pod, *self.siblings):
-            if self.work - work >= self._countable:
+            if is_enough():
                 return None
             for edit in edits:
                 pod = edit.apply(pod, self.cluster)[0]

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.api.quantity import PODS
 from kschedx.api.record import Record, cached_property
+from kschedx.api.work import Units, charge
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
@@ -21,6 +22,7 @@ def shortfall(pod: PodView, node: NodeView) -> dict[str, int]:
 
 def fewest_removals(pod: PodView, node: NodeView) -> int:
     """Return a number of pods below which no removal frees enough; too many if none does."""
+    charge(Units.NODE_OR_POD_PASSED * len(node.pods))
     counts = [0]
     for name, lacking in shortfall(pod, node).items():
         count = 0
@@ -87,6 +89,7 @@ def _covering(
     if not lacks or not size:
         yield from [()] if not lacks and not size else []
         return
+    charge(Units.NODE_OR_POD_PASSED * len(pods))
     for place, pod in enumerate(pods):
         is_twin = place + 1 < len(pods) and _are_alike(pod, pods[place + 1])
         if is_twin or _amount(pod, by) * size < lacks.get(by, 0):

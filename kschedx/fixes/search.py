@@ -1,7 +1,7 @@
 """The search for fixes of pods, pod groups, rollouts, drains and NodePools.
 
 Each of them is a `FixProblem`, which proposes edits and replays them. `search` runs the trials in
-order within the `SearchLimits`, drops redundant fixes, sets harmful ones apart and ranks the rest.
+order within the work limit, drops redundant fixes, sets harmful ones apart and ranks the rest.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Generic, TypeVar
 
 from kschedx.api.record import Record, replace
-from kschedx.engine.scheduler import Budget
+from kschedx.api.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.edit import Edit, Edits
 from kschedx.fixes.edits.nodes import LabelNode, LabelNodes
@@ -34,8 +34,7 @@ T = TypeVar("T", bound=Trial)
 class FixProblem(Generic[T]):
     """Base class of a problem to find fixes for, such as a pending pod. It serves one search."""
 
-    work: int = 0
-    """Cost of the replays so far, in the unit of `SearchLimits.max_work`."""
+    kind = SearchKind.FIXES
 
     def trials(self) -> Iterable[T]:
         """Yield the sets of edits to try, in order.
@@ -66,16 +65,15 @@ class FixProblem(Generic[T]):
         """
         return ()
 
+    def is_first(self, fix: Fix) -> bool:
+        """Return whether a fix will do as fix 1, so that later trials get little work."""
+        return fix.complete
+
 
 class SearchLimits(Record):
-    """Limits on the effort of a search and on the fixes that it keeps."""
+    """Limits on the fixes that a search keeps."""
 
     max_fixes: float = math.inf
-    max_trials: float = math.inf
-    max_work: float = math.inf
-    """Value of `FixProblem.work` at which the search stops."""
-    budget: Budget | None = None
-    """The limit for a search whose replays are simulations."""
     max_per_kind: int | None = None
     """Maximum number of fixes that consist of the same kinds of edits.
 
@@ -94,31 +92,28 @@ def search(problem: FixProblem[T], limits: SearchLimits, known: Sequence[Fix] = 
     fixes = list(known)
     harmful: list[Fix] = []
     replays = 0
-
-    def exhausted() -> bool:
-        used_up = limits.budget is not None and limits.budget.used_up
-        return used_up or replays >= limits.max_trials or problem.work >= limits.max_work
-
-    for trial in problem.trials():
-        outcome: Fix | T | None = trial
-        depth = 0
-        while isinstance(outcome, Trial) and not exhausted():
-            if _is_pointless(outcome.edits, fixes, limits):
+    with Allowance(problem.kind) as allowance:
+        for trial in problem.trials():
+            outcome: Fix | T | None = trial
+            depth = 0
+            while isinstance(outcome, Trial) and not _is_pointless(outcome.edits, fixes, limits):
+                stop_if_out_of_work()
+                charge(Units.FIX_TRIED)
+                outcome = problem.replay(replace(outcome, depth=depth))
+                replays, depth = replays + 1, depth + 1
+            if isinstance(outcome, Fix):
+                kept = harmful if outcome.harm else fixes
+                if not _is_redundant(outcome, kept, limits):
+                    kept.append(outcome)
+            if len(fixes) >= limits.max_fixes:
                 break
-            outcome = problem.replay(replace(outcome, depth=depth))
-            replays, depth = replays + 1, depth + 1
-        if isinstance(outcome, Fix):
-            kept = harmful if outcome.harm else fixes
-            if not _is_redundant(outcome, kept, limits):
-                kept.append(outcome)
-        if exhausted() or len(fixes) >= limits.max_fixes:
-            break
-    limit_hit = exhausted() and len(fixes) < limits.max_fixes
+            if not known and any(map(problem.is_first, fixes)):
+                allowance.stop_if_late()
     new = fixes[len(known) :]
     if limits.only_minimal:
         new, harmful = _minimal(new), _minimal(harmful)
     ranked = sorted(map(problem.describe, new), key=problem.rank)
-    return Fixes(tuple(ranked), tuple(harmful), replays, limit_hit)
+    return Fixes(tuple(ranked), tuple(harmful), replays, allowance.ran_out)
 
 
 def _is_pointless(edits: Edits, fixes: Sequence[Fix], limits: SearchLimits) -> bool:

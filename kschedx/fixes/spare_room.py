@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 
 from kschedx.api.quantity import PODS
+from kschedx.api.work import Units, charge
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
@@ -45,6 +46,7 @@ class SpareRoom:
             lacking.update(pod.requests)
         can_begin = False
         for node in self._within_reach(nodes, may_move):
+            charge(Units.NODE_OR_POD_PASSED * len(node.pods))
             for name in lacking:
                 used = len(node.pods) if name == PODS else node.requested.get(name, 0)
                 lacking[name] -= max(node.allocatable.get(name, 0) - used, 0)
@@ -74,6 +76,7 @@ def _roomy_nodes(
     cluster: ClusterView, needs: tuple[frozenset[str], frozenset[tuple[str, int]]]
 ) -> list[str]:
     """Return up to two of these nodes that are not cordoned and have these amounts free."""
+    charge(Units.NODE_OR_POD_PASSED * len(cluster.nodes))
     names, amounts = needs
     nodes = (node for name, node in cluster.nodes.items() if name in names)
     roomy = (

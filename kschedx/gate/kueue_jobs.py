@@ -26,7 +26,6 @@ from kschedx.explain.kueue.sentences import flavor_rows, in_flavors
 from kschedx.fixes.fix import Fix, for_manifests
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Suspect, pods_would_not
-from kschedx.gate.new_pods import MAX_FIX_SEARCHES
 from kschedx.gate.pod_sets import pod_sets_of, whole_of
 from kschedx.gate.suspects import of_diagnosis
 from kschedx.gate.targets import NEW, CheckTarget
@@ -93,7 +92,7 @@ class KueueJobs(Record, dict=True):
 
     def never_admitted(self, code: str) -> Iterator[Finding]:
         """Yield a finding for each workload that waits until somebody changes it or its queue."""
-        for index, job in enumerate(job for job in self.jobs if job.diagnosis.lasting):
+        for job in (job for job in self.jobs if job.diagnosis.lasting):
             evidence, diagnosis = job.evidence, job.diagnosis
             each_pod = evidence.queued.integration.admits_each_pod
             what = f"all pods of {job.name}" if each_pod else job.name
@@ -102,7 +101,7 @@ class KueueJobs(Record, dict=True):
                 as_sentence(f"{name} {why}") for name, why in flavor_rows(evidence) if name != "and"
             )
             fixes: Sequence[Fix] = ()
-            if self.with_fixes and index < MAX_FIX_SEARCHES:
+            if self.with_fixes:
                 fixes = AdmissionFixSearch(evidence, diagnosis).run().items[:2]
             notes = (
                 *map(text_of, diagnosis.story(evidence)),

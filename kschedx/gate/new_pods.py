@@ -1,7 +1,6 @@
 """The result of the simulation for the pods of new and scaled-up workloads."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
@@ -20,12 +19,6 @@ from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.live_pod import LivePod
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import key_of
-
-MAX_FIX_SEARCHES: Final = 5
-"""Maximum number of findings of one rule that get a search for fixes.
-
-Each search runs the scheduler dozens of times.
-"""
 
 
 class PendingPods(Record):
@@ -138,13 +131,12 @@ class NewPods(Record, dict=True):
         return blocked
 
     def no_node_findings(self, code: str, workloads: Iterable[PendingPods]) -> Iterator[Finding]:
-        for index, pending in enumerate(workloads):
+        for pending in workloads:
             finding = self._no_node_finding(code, pending)
-            search = self.applied.with_fixes and index < MAX_FIX_SEARCHES
             more = _not_created_yet(
                 self.applied, pending, wanted_pods(self.applied, pending.target)
             )
-            fixes = pending.first.find_fixes(more) if search else ()
+            fixes = pending.first.find_fixes(more) if self.applied.with_fixes else ()
             yield replace(finding, fixes=fixes)
 
     def _no_node_finding(self, code: str, pending: PendingPods) -> Finding:

@@ -12,6 +12,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from kschedx.api.record import replace
+from kschedx.api.work import Units, charge
 from kschedx.kueue.flavors import FlavorChoice, nominate
 from kschedx.kueue.preemption import Target, without
 from kschedx.kueue.queues import Applicant, CohortTree, QueueState
@@ -42,6 +43,7 @@ def settle(tree: CohortTree, now: float) -> None:
         seen: set[Hashable] = set()
         heads = _heads(tree)
         while heads:
+            charge(Units.WORKLOAD_QUEUED * len(heads))
             tree.cycles += 1
             if _AdmissionCycle(tree, now).run(
                 [_nominated(applicant, queue) for applicant, queue in heads]

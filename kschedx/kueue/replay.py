@@ -23,6 +23,7 @@ from kschedx.api.kueue import (
 )
 from kschedx.api.policy import LimitRange
 from kschedx.api.scheduling import RuntimeClass
+from kschedx.api.work import Units, charge
 from kschedx.kueue.controllers import KueueState, needs_labels
 from kschedx.kueue.flavors import nominate
 from kschedx.kueue.queues import Applicant, CohortTree, QueueState
@@ -54,6 +55,7 @@ def replay_admission(snapshot: Snapshot) -> AdmissionReplay:
         queue.status.fair_sharing is not None for queue in snapshot.all(ClusterQueue).values()
     )
     settings = stated or KueueSettings(fair_sharing=FairSharingSettings() if fair else None)
+    charge(Units.WORKLOAD_QUEUED * len(snapshot.all(KueueWorkload)))
     state = KueueState(snapshot, settings)
     gaps = GapFinder(state, has_settings=stated is not None)
     first = _run_round(state, gaps)

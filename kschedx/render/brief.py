@@ -14,6 +14,7 @@ import msgspec
 from kschedx.api.errors import KschedxError
 from kschedx.api.record import Record, replace
 from kschedx.api.words import (
+    as_sentence,
     end_sentence,
     few_names,
     format_count,
@@ -103,6 +104,7 @@ def render_brief(report: BriefReport, cluster: str = "", what_if: str = "") -> s
         "answer": _cut(report.message),
         **({"cluster": _cut(printable(cluster))} if cluster else {}),
         **({"whatIf": _cut(printable(what_if))} if what_if else {}),
+        **({"cutShort": as_sentence(report.limit_note)} if report.cut_short else {}),
         "scheduler": report.scheduler_name,
         "statements": [],
     }

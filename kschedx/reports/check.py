@@ -233,9 +233,10 @@ class CheckReport(Report, kw_only=True):
 
     @property
     def left_out(self) -> tuple[str, ...]:
-        """Sentences that say how many findings are not reported, and why."""
+        """Sentences that say how many findings are not reported, and what was cut short."""
         counts = {
             "no worse than in the base manifests": self.in_base,
             "accepted by the baseline": self.accepted,
         }
-        return tuple(f"{format_count(n, 'finding')} {why}" for why, n in counts.items() if n)
+        findings = (f"{format_count(n, 'finding')} {why}" for why, n in counts.items() if n)
+        return *findings, *filter(None, [self.limit_note])

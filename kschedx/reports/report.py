@@ -1,14 +1,25 @@
 """The base classes of reports."""
 
 from collections.abc import Iterator, Sequence
+from typing import Final
 
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record
 from kschedx.api.words import agree, join_names
+from kschedx.api.work import SearchKind
 from kschedx.cluster.references import PodReference
 from kschedx.explain.rejections.blockers import ReportedCause
 from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.explain.topic import Topic, TopicParagraph
+
+_CUT_SHORT: Final = {
+    SearchKind.FIXES: "the search for fixes",
+    SearchKind.FURTHER_FIXES: "the search for further fixes",
+    SearchKind.MOVES: "the search for pods to move",
+    SearchKind.NODE_POOL_CHANGES: "the search for a change of a NodePool",
+    SearchKind.ROLLOUT_OF_FIX: "the simulation of a fix's rollout",
+    SearchKind.BLOCKING_BUDGETS: "the search for other blocking disruption budgets",
+}
 
 
 class Report(Record, kw_only=True):
@@ -21,6 +32,14 @@ class Report(Record, kw_only=True):
 
     It does so if neither the user nor the snapshot gives a version.
     """
+    cut_short: tuple[SearchKind, ...] = ()
+    """The searches that have stopped at the work limit. The verdict does not depend on them."""
+
+    @property
+    def limit_note(self) -> str:
+        """The clause that names the searches in `cut_short`; empty if there are none."""
+        parts = join_names([_CUT_SHORT[kind] for kind in self.cut_short])
+        return f"the work limit stopped {parts}" if self.cut_short else ""
 
     @property
     def scheduler_name(self) -> str:

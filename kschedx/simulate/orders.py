@@ -25,7 +25,7 @@ from itertools import islice
 from typing import Final, Generic, Protocol, TypeVar
 
 from kschedx.api.record import Record
-from kschedx.engine.scheduler import Budget, Decisions
+from kschedx.api.work import detail_limit
 
 MAX_RUNS: Final = 8
 """Maximum number of simulations in one search through possible orders of events.
@@ -40,12 +40,6 @@ MAX_ALTERNATIVES: Final = 100
 """Maximum number of alternative orders derived from one run.
 
 A large rollout has thousands, far more than are ever simulated.
-"""
-MAX_NODE_EVALUATIONS: Final = 50_000
-"""The work limit of a search through orders of events.
-
-No further simulation starts once the scheduler has checked a pod against a node this many times.
-But no failure is reported without a try of the most favourable order.
 """
 _EACH_TIME: Final = 2
 
@@ -208,17 +202,16 @@ class Exploration(Record, Generic[R]):
 
 def explore(
     simulate: Callable[[Choices], R],
-    decisions: Decisions,
     order: str = "both",
     max_runs: int = MAX_RUNS,
 ) -> Exploration[R]:
     """Simulate different orders of events to find one that fails and one that succeeds.
 
-    The search stops when it has found both. It also stops when no orders are left, or at a limit
-    such as `max_runs`. If `order` is "worst", only the least favourable order is simulated. If it
-    is "best", only the most favourable one is.
+    The search stops when it has found both. It also stops when no orders are left, after
+    `max_runs`, or after much work, but then reports no failure without a try of the most favourable
+    order. If `order` is "worst" or "best", only the least or the most favourable one is simulated.
     """
-    budget = Budget(decisions, MAX_NODE_EVALUATIONS)
+    is_enough = detail_limit(2)
     first = Choices(last=order == "best")
     worst = best = simulate(first)
     if order != "both" or not first.options:
@@ -227,7 +220,7 @@ def explore(
     queue = deque([Choices(last=True), *first.alternatives()])
     runs, max_runs = 1, max_runs + first.sample_count
     while queue and worst.succeeds == best.succeeds:
-        if runs >= max_runs or (budget.used_up and (runs > 1 or worst.succeeds)):
+        if runs >= max_runs or (is_enough() and (runs > 1 or worst.succeeds)):
             return Exploration(worst, best, runs, complete=False)
         choices = queue.popleft()
         fixed = choices.fixed

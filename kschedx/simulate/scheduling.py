@@ -317,7 +317,6 @@ class Sessions:
             world.not_checked |= dict.fromkeys(under_test, unknown_reason)
             return
         waiting = [_ensure_pod_group(world, live) for live in self._waiting()]
-        world.decisions.node_evaluations += len(waiting) * len(world.cluster.nodes)
         attempts = self._scheduler.session([live.view for live in waiting], world.cluster)
         for live in waiting:
             attempt = attempts[live.key]

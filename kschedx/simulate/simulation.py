@@ -10,6 +10,7 @@ from itertools import pairwise
 from typing import Final
 
 from kschedx.api.record import replace
+from kschedx.api.work import Units, charge
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
@@ -62,6 +63,7 @@ def reconcile(world: World) -> bool:
     while world.dirty and world.settled:
         owner = min(world.dirty)
         del world.dirty[owner]
+        charge(Units.CONTROLLER_SYNCED)
         controller_of(world, owner).sync()
         world.blocked.finish_sync(owner, world.now)
         synced += 1
@@ -196,6 +198,7 @@ class Simulation:
     def _settle(self) -> None:
         """Run scheduler and controllers until both are idle, without advancing the clock."""
         for _ in range(MAX_EVENTS):
+            charge(Units.SIMULATION_STEP)
             tried = scheduling.run(self.world)
             synced = reconcile(self.world)
             self.disruption.sync()

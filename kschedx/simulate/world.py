@@ -15,6 +15,7 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, PodCondition
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.work import Units, charge, stop_if_out_of_work
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
@@ -96,6 +97,7 @@ class World:
         policy: SchedulingPolicy = DEFAULT_POLICY,
         choices: Choices | None = None,
     ) -> None:
+        stop_if_out_of_work()  # a simulation that has begun is worth its end
         self.scheduler = control_plane.scheduler
         self.decisions = control_plane.decisions
         self.views = control_plane.views
@@ -120,6 +122,7 @@ class World:
         self.last_change: Seconds = 0
         self.pods_changed_at: Seconds = -(10**9)
         """Time of the last change to a pod or node. Such a change may let pending pods fit."""
+        charge(Units.NODE_OR_POD_PASSED * len(initial.store.pods))
         self.store = initial.store.copy()
         self.event_queue = EventQueue()
         self.controllers: dict[Owner, object] = {}

@@ -28,20 +28,22 @@ def test_reason_names_the_label_that_the_node_pool_cannot_provide(text: str) -> 
     assert _labels(reason, "it requires") == f"it requires k in (x), but the NodePool has {text}"
 
 
-def test_answer_says_when_too_many_pods_wait_for_a_search_of_fixes(monkeypatch) -> None:
+def test_answer_says_when_no_work_is_left_for_a_search_of_fixes(monkeypatch) -> None:
     question = QUESTIONS["autoscaler/limit-is-reached"]
     assert "Raise limits.cpu" in ask(*question).out
-    monkeypatch.setattr("kschedx.autoscalers.karpenter_answer._MAX_PLANNED_PODS", 0)
+    monkeypatch.setattr("kschedx.api.work.MAX_WORK", -(10**6))
 
     screen = " ".join(ask(*question).out.split())
 
-    assert "NodePool default. The search for a value stopped, as many pods wait." in screen
+    assert "NodePool default. The search for a value stopped at the work limit." in screen
     assert "Raise limits.cpu" not in screen
 
 
 @pytest.mark.slow
-def test_answer_says_when_the_search_for_a_higher_limit_has_used_its_budget(tmp_path) -> None:
+def test_answer_says_when_the_search_for_a_higher_limit_has_run_out(tmp_path, monkeypatch):
     """Other pods take whatever a higher limit allows, and each instance type suggests a limit."""
+    monkeypatch.setattr("kschedx.api.work.MAX_WORK", 1_000_000)
+    monkeypatch.setattr("kschedx.api.work.MAX_WORK_PER_POD", 0)
     cluster = Path(QUESTIONS["autoscaler/limit-is-reached"][-1]).read_text()
     pod = cluster.rpartition("---\n")[2]
     others = "".join(f"---\n{pod.replace('api-1', f'a-{number}')}" for number in range(450))

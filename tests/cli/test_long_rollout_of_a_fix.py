@@ -9,10 +9,8 @@ import pytest
 from benchmarks.clusters import every_node
 from benchmarks.clusters.objects import apart, node, node_name, pod, pod_spec, running, write_list
 from kschedx.answers.pod_fixes import PodFixSearch
+from kschedx.api import work
 from kschedx.cli.main import run
-from kschedx.simulate.scenarios import stopped_rollout
-from kschedx.simulate.scenarios.rollout import fixes as rollout_fixes
-from tests.questions import ask
 
 WARNING = "Not checked: whether the rollout completes"
 QUOTA = {
@@ -22,6 +20,10 @@ QUOTA = {
     "spec": {"hard": {"pods": "1000"}},
 }
 """With a quota, the end of a DaemonSet's rollout is not certain before it has come."""
+
+
+def shorten_rollouts(monkeypatch):
+    monkeypatch.setitem(work._SHARES, work.SearchKind.ROLLOUT_OF_FIX, 1 / 10_000)
 
 
 def why(folder: Path, *options: str, evictions: bool = False) -> None:
@@ -38,23 +40,15 @@ def test_every_format_warns_that_the_rollout_was_not_fully_simulated(
     monkeypatch: pytest.MonkeyPatch,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
-    monkeypatch.setattr(stopped_rollout, "MAX_LOOKS_FOR_FIX", 500)
+    shorten_rollouts(monkeypatch)
 
     why(tmp_path, *options.split())
 
     assert WARNING in " ".join(capsys.readouterr().out.split())
 
 
-@pytest.mark.parametrize(("looks", "evictions"), [(50_000, False), (500, True)])
-def test_short_rollouts_and_rollouts_with_evictions_are_simulated_to_the_end(
-    looks: int,
-    evictions: bool,
-    tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
-    capsys: pytest.CaptureFixture[str],
-) -> None:
-    monkeypatch.setattr(stopped_rollout, "MAX_LOOKS_FOR_FIX", looks)
-
+@pytest.mark.parametrize("evictions", [False, True])
+def test_rollout_within_the_work_limit_is_simulated_to_the_end(evictions, tmp_path, capsys):
     why(tmp_path, "--fix", "2", evictions=evictions)
 
     text = " ".join(capsys.readouterr().out.replace("#", "").split())
@@ -62,33 +56,21 @@ def test_short_rollouts_and_rollouts_with_evictions_are_simulated_to_the_end(
     assert WARNING not in text
 
 
-def test_rollout_with_evictions_stops_when_the_search_has_used_up_its_budget(
-    tmp_path, monkeypatch, capsys
-):
-    monkeypatch.setattr(stopped_rollout, "MAX_LOOKS_FOR_SEARCH", 500)
+def test_answer_names_the_rollout_that_the_work_limit_has_stopped(tmp_path, monkeypatch, capsys):
+    shorten_rollouts(monkeypatch)
 
-    why(tmp_path, "--details", evictions=True)
+    why(tmp_path, evictions=True)
 
     text = " ".join(capsys.readouterr().out.split())
     assert WARNING in text
-    assert "The search stopped after" in text
-
-
-@pytest.mark.slow
-def test_search_for_the_fixes_of_a_rollout_says_when_its_budget_is_used_up(monkeypatch):
-    question = ("simulate-upgrade", "sts/db", "-f", "example:upgrade")
-    assert "The search stopped" not in ask(*question).out
-    monkeypatch.setattr(rollout_fixes, "MAX_LOOKS_FOR_SEARCH", 1)
-
-    assert "The search stopped after 1 replay," in " ".join(ask(*question).out.split())
+    assert re.search(r"The work limit stopped [^.]*the simulation of a fix's rollout\.", text)
 
 
 @pytest.mark.slow
 def test_fix_is_not_shown_if_other_pods_take_the_freed_capacity(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+    tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     """A smaller pod fits the small node, but waiting pods take the nodes of the others."""
-    monkeypatch.setattr(stopped_rollout, "MAX_LOOKS_FOR_FIX", 500)
     homes = ["", *map(node_name, range(40))]
     web = running("Deployment", "web", pod_spec(3000, **apart("web")), homes)
     nodes = [*(node(number, "4") for number in range(40)), node(40, "2500m")]

@@ -105,7 +105,7 @@ def test_hint_names_the_first_fix_whose_command_is_not_shown() -> None:
 def test_only_a_tempting_and_destructive_change_is_shown_without_details() -> None:
     label = Fix((LabelNode("n1", "a", "b"),), harm="the label would be false")
     delete = Fix((DeletePods("n1", ("default/low",)),), harm="nothing recreates default/low")
-    fixes = Fixes(avoid=(label, delete, delete), replays=60, limit_hit=True)
+    fixes = Fixes(avoid=(label, delete, delete))
 
     assert screen(fixes)[0].splitlines() == [
         "kschedx found no safe fix.",
@@ -113,7 +113,6 @@ def test_only_a_tempting_and_destructive_change_is_shown_without_details() -> No
     ]
     details = screen(fixes, details=True)[0]
     assert "Don't label n1 a=b: the label would be false." in details
-    assert "The search stopped after 60 replays" in details
 
 
 def test_no_fix_is_not_mentioned_if_the_problem_solves_itself() -> None:

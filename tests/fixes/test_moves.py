@@ -94,8 +94,9 @@ def test_budget_that_allows_nothing_keeps_its_pods(run):
     assert "none makes room" in flat(run([*FRAGMENTED, guard], "why", "waits", "--details"))
 
 
-def test_search_says_when_its_budget_ran_out(run, monkeypatch):
-    monkeypatch.setattr(moves, "_MAX_WORK", 1)
+def test_search_says_when_the_work_limit_has_stopped_it(run, monkeypatch):
+    monkeypatch.setattr("kschedx.api.work.MAX_WORK", 0)
+    monkeypatch.setattr("kschedx.api.work.MAX_WORK_PER_POD", 0)
 
     assert first_moves(run, FRAGMENTED) == ([], "limit")
 

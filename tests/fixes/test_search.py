@@ -1,5 +1,6 @@
 """The search loop, with a problem whose replays are looked up in a table."""
 
+from kschedx.api import work
 from kschedx.fixes.edits.nodes import LabelNode, Uncordon
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
@@ -17,12 +18,14 @@ class Table(FixProblem[Trial]):
         return map(Trial, self.starts)
 
     def replay(self, trial):
-        self.work += 10
         self.replayed.append((trial.edits, trial.depth))
         return self.outcomes.get(trial.edits, Fix(trial.edits))
 
     def rank(self, fix):
         return (fix.cost,)
+
+    def is_first(self, fix):
+        return fix.edits == (A,)
 
 
 def edits(fixes):
@@ -41,10 +44,24 @@ def test_an_extended_trial_is_replayed_before_the_next_candidate():
     assert problem.replayed == [((A,), 0), ((A, B), 1), ((LABEL,), 0)]
 
 
-def test_limits_on_trials_and_work_end_an_endless_chain():
-    for limits in (SearchLimits(max_trials=3), SearchLimits(max_work=30)):
-        fixes = search(Table((A,), (B,), outcomes={(A,): Trial((A,))}), limits)
-        assert (fixes.items, fixes.replays, fixes.limit_hit) == ((), 3, True)
+def test_work_limit_ends_an_endless_chain_and_keeps_what_was_found(monkeypatch):
+    monkeypatch.setattr(work, "MAX_WORK", 5 * work.Units.FIX_TRIED)
+    problem = Table((LABEL,), (A,), (B,), outcomes={(A,): Trial((A,))})
+
+    with work.WorkLimit().applied() as limit:
+        fixes = search(problem, SearchLimits())
+
+    assert (edits(fixes.items), fixes.replays, fixes.limit_hit) == ([(LABEL,)], 3, True)
+    assert limit.cut_short == {"fixes"}
+
+
+def test_fix_1_gets_more_work_than_the_others(monkeypatch):
+    monkeypatch.setattr(work, "MAX_WORK", 10 * work.Units.FIX_TRIED)
+
+    with work.WorkLimit().applied() as limit:
+        fixes = search(Table((LABEL,), (A,), (B,)), SearchLimits())
+
+    assert (edits(fixes.items), limit.cut_short) == ([(A,), (LABEL,)], {"further-fixes"})
 
 
 def test_a_second_candidate_of_one_kind_is_not_replayed():

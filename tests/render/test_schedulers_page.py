@@ -43,7 +43,7 @@ def column(request: SchedulerChoice, policy: SchedulingPolicy) -> tuple[str, Rol
     control_plane = ControlPlane(setup.scheduler, setup.server)
     steps = [with_restart_annotation(snapshot.all(StatefulSet)["prod/db"])]
     rollout = Rollout(control_plane, snapshot, steps, policy=policy)
-    simulated = explore(rollout.simulate, control_plane.decisions).worst
+    simulated = explore(rollout.simulate).worst
     heading = setup.scheduler.name
     return heading if policy is DEFAULT_POLICY else f"{heading} with `{policy.name}`", describe(
         simulated

@@ -3,7 +3,6 @@
 from typing import Any
 
 from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.engine.scheduler import Decisions
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.simulate.orders import Choices, explore
 from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
@@ -17,7 +16,6 @@ from tests.simulate.clusters import (
     places,
     pod,
     rolled,
-    scheduler,
     stateful_set,
     workload,
 )
@@ -63,15 +61,13 @@ def test_the_search_ends_at_its_limit_and_reports_it() -> None:
     names = ["n1", "n2", "n3", "n4"]
     snapshot = cluster(*(node(n, "8") for n in names), stateful_set("web", "3", *names), big)
 
-    explored = explore(
-        lambda choices: rolled(snapshot, choices=choices), Decisions(scheduler()), max_runs=3
-    )
+    explored = explore(lambda choices: rolled(snapshot, choices=choices), max_runs=3)
 
     assert (explored.runs, explored.complete) == (3, False)
 
 
 def test_a_large_rollout_is_no_deadlock_before_the_best_order_was_tried(monkeypatch) -> None:
-    monkeypatch.setattr("kschedx.simulate.orders.MAX_NODE_EVALUATIONS", 0)
+    monkeypatch.setattr("kschedx.api.work.MAX_WORK_OF_DETAIL", 0)
     never: dict[str, Any] = {"priority": 1000, "preemptionPolicy": "Never"}
 
     report = _report(cluster(*TWO, stateful_set("web", "3", "n1", "n2", **never), HUNGRY))

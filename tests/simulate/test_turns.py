@@ -1,6 +1,5 @@
 """Which of several equal pods goes first."""
 
-from kschedx.engine.scheduler import Decisions
 from kschedx.simulate.orders import Choices, explore
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
@@ -12,7 +11,6 @@ from tests.simulate.clusters import (
     node,
     pod,
     rolled,
-    scheduler,
 )
 
 ONE_BY_ONE = {
@@ -61,7 +59,7 @@ def test_the_order_of_equal_pods_can_decide_whether_a_rollout_stops() -> None:
         pod("picky", "3", **PICKY),
     )
 
-    explored = explore(lambda choices: _played(one, choices), Decisions(scheduler()))
+    explored = explore(lambda choices: _played(one, choices))
 
     assert (explored.worst.succeeds, explored.runs > 1) == (False, True)
 

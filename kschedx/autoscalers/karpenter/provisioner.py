@@ -19,6 +19,7 @@ from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, field, replace
+from kschedx.api.work import Units, charge
 from kschedx.autoscalers.karpenter import candidates, room
 from kschedx.autoscalers.karpenter.daemons import daemon_pods_of
 from kschedx.autoscalers.karpenter.existing import ExistingNode, SharedByExisting, sort_nodes
@@ -135,6 +136,7 @@ class Provisioner:
         on_progress: Callable[[int, int], None] = lambda done, total: None,
     ) -> Plan:
         """Simulate one provisioning pass over all pending pods."""
+        charge(Units.NODE_OR_POD_PASSED * len(snapshot.all(Pod)))
         nodes = self._nodes(snapshot, snapshot.all(Pod).values())
         rejected: dict[str, str] = {}
         waiting: list[Pod] = []
@@ -322,6 +324,7 @@ class _Pass:
     def _place(self, request: PodToProvision) -> NodePoolRefusals | None:
         if request.pod.spec.resource_claims:
             return NodePoolRefusals(overall=DEVICE_CLAIMS)
+        charge(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(self.existing))
         cacheable = not self._topology.concerns(request.pod)
         for existing in self._nodes_with_cpu(request.needs.get(CPU, 0)):
             if cacheable and request.equivalence_key in existing.rejected_keys:

@@ -19,6 +19,7 @@ from kschedx.api.pod import PodTemplate, Toleration
 from kschedx.api.quantity import amount, exact
 from kschedx.api.record import replace
 from kschedx.api.words import agree, as_sentence, capitalized, few_names, format_count
+from kschedx.api.work import Allowance, SearchKind, stop_if_out_of_work
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.references import ObjectIdentity
@@ -348,8 +349,6 @@ def _tolerating(template: PodTemplate, flavor: api.ResourceFlavorSpec) -> PodTem
 
 _MAX_TRIES: Final = 5
 """The number of changes of one kind that are replayed."""
-_MAX_REPLAYED: Final = 10_000
-"""The number of Workloads in these replays together. A very large cohort gets fewer tries."""
 _ALTERNATIVES: Final = (other_flavors, other_queues, policies, fewer_pods)
 """Each proposes changes of one kind, of which only the first that helps is shown."""
 
@@ -361,25 +360,24 @@ class AdmissionFixSearch:
 
     def __init__(self, evidence: AdmissionEvidence, diagnosis: AdmissionDiagnosis) -> None:
         self.evidence, self.diagnosis, self.replays = evidence, diagnosis, 0
-        size = len(evidence.kueue.around([evidence.queue.name]).snapshot.all(KueueWorkload))
-        self.tries = min(_MAX_TRIES, max(1, _MAX_REPLAYED // max(1, size)))
 
     def run(self) -> Fixes:
         """Return the fixes: first those that let it start, and among them the least disruptive."""
         evidence, found = self.evidence, list[Fix]()
         needless = not evidence.waits or evidence.verdict.victims or not evidence.queued.workload
-        if not needless and not isinstance(self.diagnosis, AdmissionNotChecked):
-            for change in repairs(evidence):
-                found += self._best([self._try(change)])
-            for propose in _ALTERNATIVES:
-                found += self._best(map(self._try, islice(propose(evidence), self.tries)))
-            found += self._best(self._raises())
+        with Allowance(SearchKind.FIXES) as allowance:
+            if not needless and not isinstance(self.diagnosis, AdmissionNotChecked):
+                for change in repairs(evidence):
+                    found += self._best([self._try(change)])
+                for propose in _ALTERNATIVES:
+                    found += self._best(map(self._try, islice(propose(evidence), _MAX_TRIES)))
+                found += self._best(self._raises())
         partly = [fix for fix in found if not fix.complete and not _is_repair(fix.steps[0].code)]
         whole = sorted((fix for fix in found if fix not in partly), key=lambda f: not f.complete)
         manual = list(map(Fix.of_manual_step, self.diagnosis.manual_steps(evidence)))
         first, last = (fix for fix in manual if fix.targeted), (o for o in manual if not o.targeted)
-        was_cut = self.replays > 0 and self.tries < _MAX_TRIES
-        return Fixes((*first, *whole, *last, *partly), replays=self.replays, limit_hit=was_cut)
+        items = (*first, *whole, *last, *partly)
+        return Fixes(items, replays=self.replays, limit_hit=allowance.ran_out)
 
     def _best(self, tries: Iterable[_Tried]) -> list[Fix]:
         """Return the first of these alternatives that solves the problem, or else that helps."""
@@ -392,6 +390,7 @@ class AdmissionFixSearch:
 
     def _try(self, change: QueueingChange) -> _Tried:
         """Replay the cohorts that a change concerns."""
+        stop_if_out_of_work()
         self.replays += 1
         before = self.evidence
         changed = {
@@ -450,7 +449,7 @@ class AdmissionFixSearch:
     def _raise(self, queue: ClusterQueue, field: str, flavor: str) -> list[_Tried]:
         """Raise a field step by step, because Workloads ahead of this one take their part first."""
         extra, after = Counter[Slot](), self.evidence
-        for step in range(_MAX_TRIES - self.tries, _MAX_TRIES):
+        for step in range(_MAX_TRIES):
             at_once = step and (after.verdict.place or 0) > _MAX_TRIES - step
             for shortage in after.shortfalls_in(flavor) or after.shortfalls:
                 more = missing(shortage) + (_ahead(after, shortage.resource) if at_once else 0)

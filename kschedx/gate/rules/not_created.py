@@ -12,7 +12,7 @@ from kschedx.gate import suspects
 from kschedx.gate.applied import Applied, recorded_for
 from kschedx.gate.delivery import Delivery
 from kschedx.gate.findings import Finding, Severity, part_of, pods_would_not
-from kschedx.gate.new_pods import MAX_FIX_SEARCHES, counted_pods, wanted_pods
+from kschedx.gate.new_pods import counted_pods, wanted_pods
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.gate.targets import SAME, CheckTarget
 from kschedx.snapshot.admission.validation import immutable_in_workload
@@ -36,8 +36,8 @@ class PodsNotCreated(CheckRule):
         applied = context.applied
         refused = (*self._invalid_pods(applied), *self._pods_over_quota(context.new_pods.applied))
         searched = {t.shown: t for t in applied.targets if applied.with_fixes and t.workload}
-        for index, finding in enumerate(sorted(refused, key=lambda finding: finding.order)):
-            target = searched.pop(finding.object, None) if index < MAX_FIX_SEARCHES else None
+        for finding in sorted(refused, key=lambda finding: finding.order):
+            target = searched.pop(finding.object, None)
             yield finding if target is None else replace(finding, fixes=_fixes(target, applied))
         yield from self._existing_hooks(applied.delivery)
 

@@ -18,7 +18,6 @@ def fixes_section(fixes: Fixes, numbers: Sequence[int] = (), *, level: int = 2) 
         _HEADING,
         fix_list(fixes.items, numbers=numbers) if fixes.items else tag("p", fixes.why_none),
         _harmful_fix_list(fixes.avoid),
-        tag("p", fixes.limit_sentence, class_="quiet") if fixes.limit_hit else "",
         level=level,
     )
 

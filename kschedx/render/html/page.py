@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from importlib.resources import files
 
-from kschedx.api.words import Paragraph, format_count
+from kschedx.api.words import Paragraph, as_sentence, format_count
 from kschedx.render import tones
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.reports.report import PodReport, Report
@@ -42,6 +42,7 @@ def page(
         tag("p", title or premise or "kschedx", class_="about"),
         tag("h1", report.message, class_=tone),
         tag("p", summary, class_="summary") if summary else "",
+        tag("p", as_sentence(report.limit_note), class_="quiet") if report.cut_short else "",
         tag("p", footer or report.scheduler_name, class_="quiet"),
     )
     body = tag("body", answer, tag("main", *content), tag("script", Markup(script)))

@@ -49,7 +49,7 @@ def render_drain(report: DrainReport, style: Style) -> str:
     if style.details:
         assumed = [("Assumed", text) for text in report.assumptions]
         page.block([*assumed, ("Simulated", report.search.message)])
-    write_footer(page, report.footer, gap=not hint)
+    write_footer(page, report, report.footer, gap=not hint)
     return page.text()
 
 

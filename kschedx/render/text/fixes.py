@@ -116,11 +116,10 @@ def _write_fix(page: Page, number: int, fix: Fix, text: str, *, first: bool) -> 
 
 
 def _write_rejected(page: Page, search: Fixes) -> None:
-    """Write one warning, or with --details all harmful fixes and whether the search was cut."""
+    """Write one warning, or with --details all harmful fixes and why no pod moves."""
     if not page.style.details:
         page.prose(search.warning)
         return
     for fix in search.avoid:  # each with its own "Don't": without it, a line reads as advice
         page.prose(f"Don't {fix.message}: {fix.harm}.")
     page.prose(search.why_no_moves, style="quiet")
-    page.prose(search.limit_sentence, style="quiet")

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record, cached_property, field
-from kschedx.api.words import Paragraph, format_count
+from kschedx.api.words import Paragraph, as_sentence, format_count
 from kschedx.reports.report import PodReport, Report
 
 if TYPE_CHECKING:  # a short answer without colours does not load them
@@ -334,8 +334,10 @@ def write_rows(
             page.prose(line, indent=indent)
 
 
-def write_footer(page: Page, sentence: str, *, gap: bool = True) -> None:
+def write_footer(page: Page, report: Report, sentence: str, *, gap: bool = True) -> None:
     """Write the dim last line of an answer: `sentence`, and a hint at --details if it is off."""
     if gap:
         page.gap()
+    if report.cut_short:
+        page.prose(as_sentence(report.limit_note), style="quiet")
     page.prose(sentence if page.style.details else f"{sentence} More: --details", style="quiet")

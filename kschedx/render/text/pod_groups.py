@@ -38,7 +38,7 @@ def render_group(report: PodGroupReport, style: Style) -> str:
         page.block(("Note", note) for note in report.notes)
     fixes = report.fixes
     hinted = fixes is not None and write_what_to_do(page, fixes)
-    write_footer(page, report.footer, gap=not hinted)
+    write_footer(page, report, report.footer, gap=not hinted)
     return page.text()
 
 
@@ -61,7 +61,7 @@ def render_queue(report: QueueReport, style: Style) -> str:
     page.gap()
     if report.groups:
         page.prose(f"For the full answer and fixes, ask about pg/{report.groups[0].name}.")
-    write_footer(page, report.footer, gap=False)
+    write_footer(page, report, report.footer, gap=False)
     return page.text()
 
 

@@ -52,7 +52,7 @@ def render_preempt(report: PreemptReport, style: Style) -> str:
     nodes = report.admission is None or report.admission.nodes_replayed
     used = filter(None, (kueue, report.scheduler_name if nodes else ""))
     replayed = f"Replayed with {' and '.join(used)}."
-    write_footer(page, "Kueue was not replayed." if kueue == "" else replayed, gap=not hint)
+    write_footer(page, report, "Kueue was not replayed." if kueue == "" else replayed, gap=not hint)
     return page.text()
 
 

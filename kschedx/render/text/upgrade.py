@@ -76,7 +76,7 @@ def _write_rollout(page: Page, report: RolloutReport) -> None:
             page.prose(f"{failed.message}: {failed.reason}", indent=2, prefix="- ")
         assumed = [("Assumed", text) for text in report.assumptions]
         page.block([*assumed, ("Simulated", report.search_summary)])
-    write_footer(page, report.footer, gap=not hint)
+    write_footer(page, report, report.footer, gap=not hint)
 
 
 def _write_events(page: Page, report: RolloutReport) -> None:
@@ -154,7 +154,7 @@ def _write_list(page: Page, report: RolloutList) -> None:
             page.write_unwrapped(hint, indent=0)
         else:
             page.prose(f"For the full answer and fixes, ask about {target}.")
-    write_footer(page, report.footer, gap=first is None)
+    write_footer(page, report, report.footer, gap=first is None)
 
 
 def _write_grouped_rows(page: Page, report: RolloutList) -> None:

@@ -76,7 +76,7 @@ def _render(report: WhyReport, style: Style, report_count: int) -> str:
     if row is not None and not style.details:
         _write_next_command(page, row, another=is_named, has_target=report.names_namespace)
     recorded = report.recorded if style.details else ""
-    write_footer(page, " ".join(filter(None, (report.footer, recorded))), gap=False)
+    write_footer(page, report, " ".join(filter(None, (report.footer, recorded))), gap=False)
     return page.text()
 
 

@@ -13,6 +13,7 @@ from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
+from kschedx.api.work import Units, charge
 from kschedx.cluster.affinity import AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
@@ -215,7 +216,7 @@ class DecisionCache(Decisions):
             return self._decide_for_nominated_daemon(pod, cluster, shape)
         # A nominated pod loses its node if preemption finds nobody to evict.
         dry_runs = pod.is_nominated or self._state.lowest_priority < pod.priority
-        before = self.node_evaluations
+        charge(Units.POD_DECIDED)
         cached = self._update_rejections(pod, cluster, shape)
         rejections = cached or self._rejections_beyond_node(pod, cluster)
         decision = None
@@ -227,11 +228,6 @@ class DecisionCache(Decisions):
             )
         elif rejections is not None and not rejections.not_checked:
             decision = self._place(pod, cluster, rejections)
-        if pod.has_affinity or cached is None:
-            # The limits on work stand for time, and affinity is scored on the whole cluster.
-            self.node_evaluations = before + len(cluster.nodes)
-        elif decision is None:
-            self.node_evaluations += len(cluster.nodes)
         return decision or decision_of(
             self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
         )
@@ -243,7 +239,6 @@ class DecisionCache(Decisions):
 
         Every victim that stops wakes all such pods, and a DaemonSet can have one on each node.
         """
-        self.node_evaluations += len(cluster.nodes)
         nominated = _OwnNode.of(pod.pod.status.nominated_node_name, cluster)
         is_local = shape.topology_keys == frozenset()
         if is_local and shape.waits_on == nominated:
@@ -279,7 +274,7 @@ class DecisionCache(Decisions):
             known, nodes = self._rejections[spec], self._state.nodes
             if known is not None:
                 changes = self._differences.between(known.nodes, nodes)
-                self.node_evaluations += known.update(pod, cluster, nodes, changes)
+                known.update(pod, cluster, nodes, changes)
         except CycleError:
             known = self._rejections[spec] = None
         return known
@@ -314,13 +309,13 @@ class DecisionCache(Decisions):
             rejections.with_preemption = None
         if rejections.with_preemption is not None and not pod.is_nominated:
             return rejections.with_preemption
-        before, outcomes = dry_runs.count, rejections.outcomes
+        outcomes = rejections.outcomes
+        charge(Units.NODE_OR_POD_PASSED * len(outcomes))
         tried = {} if ineligible_cause(pod, cluster, outcomes) else outcomes
         nodes = (cluster.nodes[name] for name in tried)
         outdated = (node for node in nodes if not dry_runs.has(node, rejections.filters.nominated))
         filters = rejections.filters_for(pod, cluster, outdated).reuse_for(pod, cluster)
         result = preempt(filters, cluster, outcomes, dry_runs.make, with_ties=self.with_ties)
-        self.node_evaluations += dry_runs.count - before
         decision = replace(
             rejections.unschedulable_decision(),
             preemption=result,
@@ -341,7 +336,6 @@ class DecisionCache(Decisions):
         if not profile.scores_known:
             return None
         feasible = [cluster.nodes[name] for name in rejections.fits]  # the order does not matter
-        self.node_evaluations += len(feasible)
         try:
             winners = top_scorers(score_nodes(profile, pod, cluster, feasible))
         except CycleError:

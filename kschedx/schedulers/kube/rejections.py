@@ -9,6 +9,7 @@ from functools import lru_cache
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.work import Units, charge
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -79,8 +80,8 @@ class Rejections:
 
     def update(
         self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], changes: Changes
-    ) -> int:
-        """Run the filters again on the nodes that have changed, and return how many have changed.
+    ) -> None:
+        """Run the filters again on the nodes that have changed.
 
         Raises CycleError if the scheduling cycle fails.
         """
@@ -91,6 +92,7 @@ class Rejections:
             now = self.filters.nominated
             names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
             changed = list(dict.fromkeys([*changed, *filter(None, map(cluster.nodes.get, names))]))
+        charge(Units.NODE_OR_POD_PASSED * len(changed))
         self.nodes = nodes
         for node in old:
             if node.name not in cluster.nodes:
@@ -108,7 +110,6 @@ class Rejections:
                 self._record(node.name, rejection)
             elif rejection[2] is Outcome.UNSCHEDULABLE:
                 self.with_preemption = None
-        return len(changed)
 
     def completed_by(self, filters: Filters, cluster: ClusterView) -> Rejections:
         """Return the results of `filters`, which begin with those that are cached here.
@@ -178,8 +179,6 @@ class _DryRuns:
         self._budgets: Mapping[str, PodDisruptionBudget] = {}
         self._candidates: dict[str, set[str]] = {}
         """The namespaces of the pods that could be evicted, for each node where that helps."""
-        self.count = 0
-        """Number of dry runs computed so far, not counting cache hits."""
 
     def begin(self, budgets: Mapping[str, PodDisruptionBudget]) -> bool:
         """Forget the candidates whose pods a changed budget may cover. Return whether any did."""
@@ -200,7 +199,6 @@ class _DryRuns:
     def make(self, filters: Filters, node: NodeView, budgets: DryRunBudgets) -> _DryRun:
         """Return the result of `dry_run` for the node, from the cache if it is still valid."""
         if not self.has(node, filters.nominated):
-            self.count += 1
             held = filters.nominated.get(node.name, ())
             result = dry_run(filters, node, budgets)
             self._known[node.name] = node, held, result

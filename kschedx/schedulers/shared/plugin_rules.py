@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Self
 
+from kschedx.api.work import Units, charge
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -35,6 +36,7 @@ class PluginRules(Rules):
 
         `adjusting` names the plugins whose state is updated when a dry run adds or removes pods.
         """
+        charge(Units.RULES_PREPARED)
         chosen, names = tuple(plugins), set(adjusting)
         self.plugins = tuple(plugin for plugin, _ in chosen)
         self.states: States = tuple(state for _, state in chosen)
@@ -61,6 +63,7 @@ class PluginRules(Rules):
         return tuple(changed)
 
     def _verdicts(self, states: States, node: NodeView, *, every: bool) -> list[Verdict]:
+        charge(Units.NODE_FILTERED)
         verdicts: list[Verdict] = []
         for index, plugin in enumerate(self.plugins):  # faster than a strict zip
             state = states[index]
@@ -128,6 +131,7 @@ class PluginRules(Rules):
 
     def _traces_by_plugin(self, cluster: ClusterView) -> Traces:
         """Run one plugin after the other on all nodes, once for nodes that it treats alike."""
+        charge(Units.NODE_FILTERED * len(cluster.nodes))
         builder = TracesBuilder(cluster.nodes, self.not_checked)
         for plugin, state in zip(self.plugins, self.states, strict=True):
             for nodes in plugin.alike_nodes(state, cluster):
@@ -185,6 +189,7 @@ class PluginRules(Rules):
 
         A plugin error counts as a rejection, as it does in upstream's dry runs.
         """
+        charge(Units.NODE_FILTERED)
         outcome = NOT_CHECKED if self.not_checked else FITS
         try:
             for plugin, state in zip(self.plugins, states, strict=True):

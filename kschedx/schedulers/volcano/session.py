@@ -10,8 +10,10 @@ from collections.abc import Hashable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final
 
+from kschedx.api.pod import Pod
 from kschedx.api.volcano import Queue
 from kschedx.api.words import OnProgress, no_progress
+from kschedx.api.work import Units, charge
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, Outcome
 from kschedx.engine.traces import Verdict
@@ -56,6 +58,7 @@ class Session(SessionState):
         on_progress: OnProgress = no_progress,
     ) -> None:
         super().__init__(cluster)
+        charge(Units.POD_IN_SESSION * len(cluster.snapshot.all(Pod)))
         self.configuration = configuration
         self.on_progress = on_progress
         self.fit_errors: dict[str, dict[str, FitErrors]] = {}
@@ -237,6 +240,7 @@ class Session(SessionState):
         return next((verdict for verdict in answers if verdict is not None), None)
 
     def predicate(self, task: Task, node: NodeInfo) -> tuple[Verdict, ...]:
+        charge(Units.NODE_FILTERED)
         for ask in self._all["predicate"]:
             verdicts: tuple[Verdict, ...] = ask(task, node)
             if verdicts:
@@ -253,6 +257,7 @@ class Session(SessionState):
         return None if None in scores else sum(scores, 0.0)
 
     def scores(self, task: Task, nodes: Sequence[NodeInfo]) -> dict[str, float]:
+        charge(Units.NODE_OR_POD_PASSED * len(nodes))
         alone = partial(self.node_score, task)
         shape = self.shape("node_order", task)
         if shape is None:

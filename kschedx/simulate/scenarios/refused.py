@@ -10,6 +10,7 @@ from typing import Any, Final
 
 from kschedx.api.record import replace
 from kschedx.api.words import agree
+from kschedx.api.work import Allowance, SearchKind
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT
@@ -19,7 +20,6 @@ from kschedx.cluster.quotas import QuotaRefusal, next_quota_refusals
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload import WorkloadState, has_failure_on_record
 from kschedx.cluster.workload_progress import living
-from kschedx.engine.scheduler import Budget
 from kschedx.explain.evidence import Subject, workload_evidence
 from kschedx.explain.investigation import Investigation, investigate
 from kschedx.fixes.advice import advise
@@ -36,6 +36,7 @@ from kschedx.fixes.edits.workloads import RaiseQuota, SetStrategy
 from kschedx.fixes.fix import NEEDED_TOO, Effect, Fix, Fixes, steps
 from kschedx.fixes.harm import harm
 from kschedx.fixes.order import sort_key
+from kschedx.fixes.placing import work_to_place
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.simulate.control_plane import ControlPlane
@@ -44,7 +45,6 @@ from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.rollout.fixes import (
-    MAX_LOOKS_FOR_SEARCH,
     RolloutFixes,
     RolloutFixProblem,
     leaner_strategies,
@@ -52,7 +52,6 @@ from kschedx.simulate.scenarios.rollout.fixes import (
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.simulate.scenarios.stopped_rollout import MAX_LOOKS_FOR_FIX
 from kschedx.simulate.scenarios.story import evidence_of
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
@@ -95,10 +94,9 @@ class RefusalProblem(FixProblem[_Trial]):
         )
         pod = pod_from_template(item.template, item, item.name, {}, "")
         self._pod = replace(pod, metadata=replace(pod.metadata, uid=item.metadata.uid))
-        size = min(item.desired_pods, MAX_PODS_PER_CONTROLLER) * len(self._cluster.nodes)
-        self._simulates = (
-            bool(self._cluster.nodes) and size <= MAX_LOOKS_FOR_FIX and not why_not_simulated(item)
-        )
+        pods, nodes = min(item.desired_pods, MAX_PODS_PER_CONTROLLER), len(self._cluster.nodes)
+        is_affordable = work_to_place(pods, nodes) <= Allowance(SearchKind.FIXES).left
+        self._simulates = bool(nodes) and is_affordable and not why_not_simulated(item)
         self._recorded_for = recorded_for or Owner.of(item)
         self._backs_off = has_failure_on_record(snapshot, item) and not item.runs_to_completion
         self._has_pods = any(living(pods_of(snapshot, item)))
@@ -126,8 +124,7 @@ class RefusalProblem(FixProblem[_Trial]):
         if found is None and (refused := self._refusals(())):
             found = self._investigate(refused[0], self._item)
         self._advice = found.manual_steps if found else ()
-        budget = Budget(self._plane.decisions, MAX_LOOKS_FOR_SEARCH)
-        tested = search(self, SearchLimits(max_per_kind=1, budget=budget))
+        tested = search(self, SearchLimits(max_per_kind=1))
         is_solved = any(fix.approach is not Approach.GIVE_UP for fix in tested.items)
         kept = (s for s in self._advice if not (tested.items and s.approach is Approach.GIVE_UP))
         items = (*tested.items, *map(Fix.of_manual_step, () if is_solved else kept))

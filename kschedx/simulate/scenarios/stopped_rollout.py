@@ -6,20 +6,17 @@ older revision.
 
 from __future__ import annotations
 
-from itertools import islice
-from typing import Final
-
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import replace
 from kschedx.api.words import best_names, join_names
+from kschedx.api.work import Allowance, SearchKind, stop_if_out_of_work
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.workload import REVISION_LABEL, Rollable
 from kschedx.cluster.node_kinds import is_autopilot
 from kschedx.cluster.ownership import Owner, ordinal, pods_of, rollable_owner
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.scheduler import Budget
 from kschedx.explain.forecasts.what_if import Outdated
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.corrections import UndoRollout
@@ -36,11 +33,9 @@ from kschedx.fixes.order import ROLLBACK_PLACE
 from kschedx.fixes.prices import Dip
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import controller_of, why_not_simulated
-from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.scenarios.rollout.description import describe, displaced_pods, outcome_of
 from kschedx.simulate.scenarios.rollout.fixes import (
-    MAX_LOOKS_FOR_SEARCH,
     RolloutFixes,
     leaner_strategies,
     rollout_fixes,
@@ -49,48 +44,8 @@ from kschedx.simulate.scenarios.rollout.fixes import (
 from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.simulate.scenarios.rollout.rollout import Rollout
 from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.simulate.world import SchedulingPolicy, World
+from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot, key_of
-
-MAX_LOOKS_FOR_FIX: Final = 500_000
-"""The work limit for simulating the rollout that a fix would start.
-
-It counts how often the scheduler checks a pod against a node. The limit is enough for 500 pods on
-1,000 nodes.
-"""
-
-
-def rollout_budget(control_plane: ControlPlane) -> Budget:
-    """Return a budget for all the calls of `rolls_out` in one search for fixes."""
-    return Budget(control_plane.without_ties.decisions, MAX_LOOKS_FOR_SEARCH)
-
-
-class _TooLongError(Exception):
-    """Raised when a simulated rollout is still making progress, but takes too much work."""
-
-
-class _LimitedPolicy(SchedulingPolicy):
-    """A scheduling policy that aborts a simulation after too many node evaluations.
-
-    A node evaluation is one check of a pod against a node. Once a pod is preempted, or a pod of
-    another workload is bound, the simulation goes on until `of_search` is used up, to show the
-    effect on those pods.
-    """
-
-    of_fix: Budget
-    of_search: Budget
-
-    def on_assumed(self, world: World, live: LivePod) -> None:
-        if self.of_search.used_up:
-            raise _TooLongError
-        if not self.of_fix.used_up or world.evictions or not world.changes:
-            return
-        _, began = world.changes[0]
-        bound = (
-            event.workload for event in islice(world.events, began, None) if event.code == "bound"
-        )
-        if world.store.workload_of(live) in world.watched and world.watched.issuperset(bound):
-            raise _TooLongError
 
 
 class CertainEnd:
@@ -107,6 +62,7 @@ class CertainEnd:
 
     def check(self, world: World) -> bool:
         """Return whether that moment has come. Call it whenever the controllers are idle."""
+        stop_if_out_of_work()
         self._steps += 1
         # The proof looks at every node, so it is tried at ever longer intervals.
         if self._steps.bit_count() == 1 and self._is_undisturbed(world):
@@ -133,7 +89,6 @@ def rolls_out(  # noqa: PLR0913
     control_plane: ControlPlane,
     *,
     completely: bool = False,
-    budget: Budget | None = None,
 ) -> bool | None:
     """Return whether applying `edits` to the workload gives a rollout that replaces the pod.
 
@@ -143,8 +98,7 @@ def rolls_out(  # noqa: PLR0913
     """
     if workload.paused:
         return False
-    budget = budget or rollout_budget(control_plane)
-    if why_not_simulated(workload) or budget.used_up:
+    if why_not_simulated(workload):
         return None
     changed = workload
     for edit in edits:
@@ -154,12 +108,11 @@ def rolls_out(  # noqa: PLR0913
     if not workload.replaces_waiting_pods and pod.key in snapshot.all(Pod):
         snapshot = snapshot.without_object(Pod, pod.key)
     control_plane = control_plane.without_ties
-    limited = _LimitedPolicy(Budget(control_plane.decisions, MAX_LOOKS_FOR_FIX), budget)
     waiting_before = sum(not cluster.runs(other) for other in pods_of(cluster.snapshot, workload))
 
     def helps(choices: Choices) -> bool:
         end = CertainEnd(Owner.of(changed))
-        rollout = Rollout(control_plane, snapshot, [changed], policy=limited, until=end.check)
+        rollout = Rollout(control_plane, snapshot, [changed], until=end.check)
         simulated = rollout.simulate(choices)
         if not simulated.world.settled:
             return False
@@ -173,10 +126,9 @@ def rolls_out(  # noqa: PLR0913
         return not completely and pod.key not in waiting and len(waiting) < waiting_before
 
     first = Choices()
-    try:
+    with Allowance(SearchKind.ROLLOUT_OF_FIX):
         return helps(first) and all(map(helps, first.with_other_winners()))
-    except _TooLongError:
-        return None
+    return None
 
 
 def simulate_recreation(
@@ -355,7 +307,7 @@ def fixes_for_whole_rollout(
         return None
     fixes = rollout_fixes(stuck)
     replays = len(fixes.items) + len(fixes.avoid) + len(fixes.failed)
-    return Fixes(fixes.items, fixes.avoid, replays=replays, limit_hit=bool(fixes.limit_sentence))
+    return Fixes(fixes.items, fixes.avoid, replays=replays, limit_hit=fixes.limit_hit)
 
 
 def _bound_nodes(run: RolloutRun, pod: str) -> tuple[str, ...]:

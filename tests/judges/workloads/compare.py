@@ -56,7 +56,7 @@ def wrong_outcome(record: Raw, *, completed: bool) -> str:
     """Compare the real end with the few orders that decide the outcome of `simulate-upgrade`."""
     rollout = rollout_of(record, record["version"], record["gates"])
     for order in ("worst", "both"):  # the first order is always one of the two that are reported
-        explored = explore(rollout.simulate, rollout.control_plane.decisions, order)
+        explored = explore(rollout.simulate, order)
         if completed in (explored.worst.complete, explored.best.complete):
             return ""
     return f"the answer is not at-risk, and wrong: completed is {completed}"

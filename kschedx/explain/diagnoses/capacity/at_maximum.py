@@ -281,7 +281,7 @@ class AutoscalerHeldBack(LacksRoom):
         approach = Approach.REPAIR if is_fault else Approach.ADD_CAPACITY
         step = ManualStep(action, confirm=confirm, approach=approach, targeted=True)
         if scale_up.nearest is not None and scale_up.nearest.limit_hit:
-            step = replace(step, why_untested="The search for a value stopped, as many pods wait.")
+            step = replace(step, why_untested="The search for a value stopped at the work limit.")
         yield step
 
 

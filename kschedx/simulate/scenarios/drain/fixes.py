@@ -7,7 +7,6 @@ from kschedx.api.record import cached_property, replace
 from kschedx.api.words import few_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.engine.scheduler import Budget
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.drains import (
@@ -48,12 +47,6 @@ from kschedx.simulate.scenarios.more_room import rival_sentences
 
 _MAX_DEPTH: Final = 5
 """Maximum number of remedies, such as adding a node, that one fix for a drain combines."""
-_MAX_TRIALS: Final = 60
-_MAX_NODE_EVALUATIONS: Final = 300_000
-"""The work limit of the search for drain fixes.
-
-No further drain is simulated once the scheduler has checked a pod against a node this many times.
-"""
 MAX_FIXES: Final = 3
 _MAX_LASTING_SENTENCES: Final = 3
 _LONG_SECONDS: Final = 120
@@ -71,9 +64,7 @@ def drain_fixes(
     """
     if not _is_stuck(simulated):
         return Fixes()
-    work = Budget(simulated.world.decisions, _MAX_NODE_EVALUATIONS)
-    limits = SearchLimits(max_trials=_MAX_TRIALS, budget=work, only_minimal=True)
-    fixes = search(_DrainProblem(simulated, blocking, remedies), limits)
+    fixes = search(_DrainProblem(simulated, blocking, remedies), SearchLimits(only_minimal=True))
     pod, cluster = simulated.blocked[0].pod.pod, simulated.world.initial.cluster
     items = advise(Fixes(fixes.items[:MAX_FIXES]), pod, cluster, namespace="").items
     items = tuple(_with_manual_steps_first(_shorten(fix)) for fix in items)
@@ -195,6 +186,9 @@ class _DrainProblem(FixProblem[DrainTrial]):
 
     def rank(self, fix: Fix) -> tuple[int, ...]:
         return fix.cost, len(fix.edits)
+
+    def is_first(self, fix: Fix) -> bool:
+        return len(fix.edits) == 1  # a later trial may show that a step is needless
 
     def _extend_for_all(
         self, trial: DrainTrial, simulated: SimulatedMaintenance, others: Sequence[UnevictedPod]

@@ -12,10 +12,10 @@ from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
 from kschedx.api.words import OnProgress, few_names
+from kschedx.api.work import Allowance, SearchKind
 from kschedx.cluster.placement import ZONE
-from kschedx.engine.scheduler import Budget
 from kschedx.simulate.controllers.disruption import covered_pods
-from kschedx.simulate.orders import MAX_NODE_EVALUATIONS, Exploration
+from kschedx.simulate.orders import Exploration
 from kschedx.simulate.scenarios.drain.kubectl import (
     NEEDED_OPTION,
     BlockReason,
@@ -214,18 +214,16 @@ def blocking_pods(stuck: SimulatedMaintenance, on_progress: OnProgress) -> dict[
     """
     found: dict[str, UnevictedPod] = {}
     run, plan = stuck, stuck.maintenance
-    work = Budget(plan.control_plane.decisions, MAX_NODE_EVALUATIONS)
-    for _ in range(_MAX_ROUNDS):
-        blocked = [each for node in run.drained if not node.out_of_time for each in node.blocked]
-        new = {key: each for each in blocked for key in each.budgets if key not in found}
-        if not new:
-            break
-        found |= new
-        if len(plan.nodes) == 1 or work.used_up:
-            break
-        for key, each in _never_evicted(stuck):
-            found.setdefault(key, each)
-        run = without_budgets(plan, found).simulate(on_progress=on_progress)
+    with Allowance(SearchKind.BLOCKING_BUDGETS):
+        for _ in range(_MAX_ROUNDS):
+            blocked = [pod for node in run.drained if not node.out_of_time for pod in node.blocked]
+            new = {key: each for each in blocked for key in each.budgets if key not in found}
+            found |= new
+            if not new or len(plan.nodes) == 1:
+                break
+            for key, each in _never_evicted(stuck):
+                found.setdefault(key, each)
+            run = without_budgets(plan, found).simulate(on_progress=on_progress)
     stored = stuck.world.snapshot.all(PodDisruptionBudget)
     return {key: each for key, each in found.items() if stored.keys() >= set(each.budgets)}
 

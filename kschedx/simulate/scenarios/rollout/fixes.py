@@ -18,7 +18,6 @@ from kschedx.cluster.home import Home
 from kschedx.cluster.ownership import owner_of, template_owner
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.scheduler import Budget
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.fixes.advice import advise
@@ -67,8 +66,6 @@ _MAX_SCALE_DOWN_REPLAYS: Final = 5
 
 Those that remove fewer and smaller pods are tried first.
 """
-MAX_LOOKS_FOR_SEARCH: Final = 5_000_000
-"""The work limit for the rollouts of one search for fixes, in checks of a pod on a node."""
 _MAX_NEW_NODES: Final = 200
 
 
@@ -85,15 +82,14 @@ class RolloutFixes(Record):
     """For each kind of fix that never helped, the last attempt and the reason why it failed."""
     later_obstacle: str = ""
     """A sentence on what would stop the rollout once its first obstacle is gone; often empty."""
-    limit_sentence: str = ""
-    """The note that the search has used up its budget of work; empty if it has not."""
+    limit_hit: bool = False
+    """Whether the work limit has cut the search short."""
 
 
 def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
     """Search for fixes that let the rollout complete. Each fix is simulated."""
     problem = RolloutFixProblem(stuck)
-    budget = Budget(stuck.worst.world.decisions, MAX_LOOKS_FOR_SEARCH)
-    fixes = search(problem, SearchLimits(max_per_kind=1, budget=budget))
+    fixes = search(problem, SearchLimits(max_per_kind=1))
     found = problem.with_runs(advise(fixes, stuck.pod, stuck.cluster, new=True))
     manual = map(Fix.of_manual_step, () if found.items else steps_for_stuck_pod(stuck))
     return replace(found, items=(*found.items, *manual))
@@ -129,7 +125,7 @@ class RolloutFixProblem(FixProblem[Trial]):
             tuple(fix for fix in fixes.avoid if fix.codes not in helping),
             tuple(failure for codes, failure in self.failed.items() if codes not in helping),
             next(self._later_obstacles(), ""),
-            fixes.limit_sentence,
+            fixes.limit_hit,
         )
 
     def _later_obstacles(self) -> Iterator[str]:
@@ -144,6 +140,9 @@ class RolloutFixProblem(FixProblem[Trial]):
         alike = (each for each in self._of_pod.values() if each.codes == fix.codes)
         gives_up = any(each.approach is Approach.GIVE_UP for each in alike)
         return not fix.complete, evicts or ScaleDown.code in fix.codes, gives_up
+
+    def is_first(self, fix: Fix) -> bool:
+        return not any(self.rank(fix))
 
     def trials(self) -> Iterator[Trial]:
         return map(Trial, self._candidates())

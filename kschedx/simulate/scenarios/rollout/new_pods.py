@@ -15,16 +15,15 @@ from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod, PodStatus
 from kschedx.api.record import replace
 from kschedx.api.scheduling import PREEMPT_NEVER
+from kschedx.api.work import detail_limit
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.rules import Rules
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.kubelet import MAX_FREED_SLOTS
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.orders import MAX_NODE_EVALUATIONS
 from kschedx.simulate.scenarios.rollout.description import format_requests
 from kschedx.simulate.scenarios.rollout.report import ArrivalSearch, NewPod
 from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
@@ -141,7 +140,6 @@ class _HarmfulPodSearch:
         ]
         left = {old.node for old, _ in self._freed}
         self._moved_to = sorted({live.node for live in self._pods} - left - {""})
-        self._evaluations = 0
 
     def search(self, extra: ExtraPods) -> tuple[list[tuple[Owner, str]], bool]:
         """Return the cases in which a new pod could harm the rollout, and whether all were found.
@@ -151,11 +149,12 @@ class _HarmfulPodSearch:
         """
         blocking: list[tuple[Owner, str]] = []
         others: list[tuple[Owner, str]] = []
+        is_enough = detail_limit()
         for workload, pod in extra.items():
             for old, cluster in self._freed:
                 if len(blocking) > MAX_SIMULATED_CASES:
                     return blocking, False
-                if self._evaluations > MAX_NODE_EVALUATIONS:
+                if is_enough():
                     return [*blocking, *others], False
                 blocks = self._blocks(pod, old, cluster)
                 if blocks is not None:
@@ -169,7 +168,7 @@ class _HarmfulPodSearch:
         covers the node of `old`, and any node to which the rollout moved a pod. Returns None if
         `pod` can use none of these nodes, even by preemption.
         """
-        rules = self._rules(pod, cluster)
+        rules = self._world.scheduler.rules_if_tried(pod, cluster)
         names = (old.node, *(name for name in self._moved_to if name != old.node))
         nodes = [cluster.nodes[name] for name in names if name in cluster.nodes]
         if rules is None:
@@ -182,7 +181,7 @@ class _HarmfulPodSearch:
                 if (lower := _preemptible_pods(pod, node))
             )
             return True if evicts else None
-        replacement = self._rules(self._replacement(old, cluster), cluster)
+        replacement = self._world.scheduler.rules_if_tried(self._replacement(old, cluster), cluster)
         return replacement is None or not all(replacement.fits(n, added=(pod,)) for n in fitting)
 
     def _replacement(self, old: LivePod, cluster: ClusterView) -> PodView:
@@ -193,11 +192,6 @@ class _HarmfulPodSearch:
         """
         named = [live for live in self._pods if live.key == old.key] or [*self._pods, old]
         return cluster.view(_as_pending(named[0].pod))
-
-    def _rules(self, pod: PodView, cluster: ClusterView) -> Rules | None:
-        if self._world.scheduler.reads_beyond_node(pod, cluster):
-            self._evaluations += len(cluster.nodes)
-        return self._world.scheduler.rules_if_tried(pod, cluster)
 
 
 def _preemptible_pods(pod: PodView, node: NodeView) -> tuple[PodView, ...]:

@@ -1,0 +1,33 @@
+"""Gives each question a work limit of its own."""
+
+from collections.abc import Callable
+from functools import wraps
+from typing import Concatenate, ParamSpec, TypeVar
+
+from kschedx.api.node import Node
+from kschedx.api.pod import Pod
+from kschedx.api.record import replace
+from kschedx.api.work import WorkLimit, has_limit
+from kschedx.reports.report import Report
+from kschedx.snapshot.snapshot import Snapshot
+
+P = ParamSpec("P")
+R = TypeVar("R", bound=Report | None)
+
+
+def with_work_limit(
+    answer: Callable[Concatenate[Snapshot, P], R],
+) -> Callable[Concatenate[Snapshot, P], R]:
+    """Let the searches of an answer share one work limit, and its report name those cut short."""
+
+    @wraps(answer)
+    def limited(snapshot: Snapshot, /, *arguments: P.args, **options: P.kwargs) -> R:
+        if has_limit():  # it is a part of another answer
+            return answer(snapshot, *arguments, **options)
+        with WorkLimit(len(snapshot.all(Pod)) + len(snapshot.all(Node))).applied() as limit:
+            report = answer(snapshot, *arguments, **options)
+        if report is None or not limit.cut_short:
+            return report
+        return replace(report, cut_short=tuple(sorted(limit.cut_short)))
+
+    return limited

@@ -1,0 +1,179 @@
+"""The work limit of a command, and the count of its work. Both are the same on every machine.
+
+Code that does much work calls `charge`. The answer itself is never cut short. Searches for fixes
+run in an `Allowance`, which they take from what the command's `WorkLimit` has left.
+"""
+
+from __future__ import annotations
+
+import copy
+import enum
+import threading
+from collections import Counter
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
+from typing import Final, Self
+
+
+class Units:
+    """The units of work of each operation. One unit is about a microsecond of processor time."""
+
+    NODE_OR_POD_PASSED: Final = 1
+    """A loop looks at a node or a pod, as for a sum."""
+    NODE_FILTERED: Final = 10
+    NODE_SCORED: Final = 10
+    RULES_PREPARED: Final = 150
+    POD_DECIDED: Final = 50
+    CLUSTER_CHANGED: Final = 50
+    CONTROLLER_SYNCED: Final = 200
+    SIMULATION_STEP: Final = 100
+    POD_PROVISIONED: Final = 300
+    POD_IN_SESSION: Final = 50
+    """Volcano begins a session, which reads every pod."""
+    WORKLOAD_QUEUED: Final = 100
+    MOVE_PRICED: Final = 30
+    PODS_CHOSEN_TO_MOVE: Final = 10
+    FIX_TRIED: Final = 1000
+
+
+MAX_WORK: Final = 16_000_000
+MAX_WORK_PER_POD: Final = 5000
+"""The work limit has this much more for each pod and node, so that it grows as reading does."""
+MAX_WORK_OF_DETAIL: Final = 1_000_000
+"""The work after which the answer adds no more to one detail, such as its orders of events.
+
+It is not taken from the work limit, so that no verdict depends on the searches before it.
+"""
+_FURTHER_FIXES: Final = 1 / 32
+"""The part of the work limit after which a search that has found fix 1 tries no more."""
+
+
+class SearchKind(enum.StrEnum):
+    """A search that the work limit can cut short."""
+
+    FIXES = "fixes"
+    FURTHER_FIXES = "further-fixes"
+    """Fix 1 was found."""
+    MOVES = "moves"
+    NODE_POOL_CHANGES = "node-pool-changes"
+    ROLLOUT_OF_FIX = "rollout-of-fix"
+    """The simulation of the rollout that a fix would start."""
+    BLOCKING_BUDGETS = "blocking-budgets"
+    """The search for all disruption budgets that stop a drain."""
+
+
+_SHARES: Final = {
+    SearchKind.MOVES: 1 / 40,
+    SearchKind.NODE_POOL_CHANGES: 1 / 8,
+    SearchKind.ROLLOUT_OF_FIX: 1 / 4,
+}
+"""The part of the work limit for all searches of a kind that could use up any limit."""
+
+
+class WorkLimit:
+    """The work that all searches of one command may do together."""
+
+    def __init__(self, pods_and_nodes: int = 0) -> None:
+        self.total = MAX_WORK + MAX_WORK_PER_POD * pods_and_nodes
+        self.spent = Counter[SearchKind | None]()
+        """The work of each kind of search, and under None that of all."""
+        self.cut_short: set[SearchKind] = set()
+
+    @contextmanager
+    def applied(self) -> Iterator[Self]:
+        """Let the searches in the `with` block draw on this limit."""
+        before, _meter.limit = _meter.limit, self
+        try:
+            yield self
+        finally:
+            _meter.limit = before
+
+
+class _Meter(threading.local):
+    """Each thread counts for itself, as `watch` and `mcp` answer in several."""
+
+    done = 0
+    limit: WorkLimit | None = None
+    allowance: Allowance | None = None
+
+
+_meter: Final = _Meter()
+
+
+def charge(units: int) -> None:
+    """Count work where it is done, below any cache that could save it."""
+    _meter.done += units
+
+
+def work_done() -> int:
+    """Return the units that this thread has been charged so far."""
+    return _meter.done
+
+
+def has_limit() -> bool:
+    """Return whether a work limit is applied already."""
+    return _meter.limit is not None
+
+
+def limit_of_its_own() -> AbstractContextManager[WorkLimit]:
+    """Return a context whose searches take nothing from the command's, as those of --all-fixes."""
+    limit = copy.copy(_meter.limit or WorkLimit())
+    limit.spent = Counter()
+    return limit.applied()
+
+
+def detail_limit(times: float = 1) -> Callable[[], bool]:
+    """Return a function that says whether the detail which begins now has had its work."""
+    end = _meter.done + times * MAX_WORK_OF_DETAIL
+    return lambda: _meter.done > end
+
+
+class _OutOfWorkError(Exception):
+    pass
+
+
+def stop_if_out_of_work() -> None:
+    """Leave the innermost `Allowance` if it is used up. Call it where no cache is half updated."""
+    if _meter.allowance is not None and _meter.allowance.left < 0:
+        raise _OutOfWorkError
+
+
+class Allowance:
+    """The work that one search may do in a `with` block, which ends when it is used up.
+
+    A search gets at most half of what is left, so that those after it get something too.
+    """
+
+    def __init__(self, kind: SearchKind) -> None:
+        self._kind, self._outer = kind, _meter.allowance
+        limit = self._outer._limit if self._outer else _meter.limit or WorkLimit()
+        self._limit: WorkLimit = limit
+        left = self._outer.left if self._outer else limit.total - limit.spent[None]
+        if kind in _SHARES:
+            left = min(left, int(_SHARES[kind] * limit.total) - limit.spent[kind])
+        self._start = _meter.done
+        self._end = self._start + left // 2
+        self.ran_out = False
+
+    @property
+    def left(self) -> int:
+        return self._end - _meter.done
+
+    def stop_if_late(self) -> None:
+        """Leave the block if the search, which has found fix 1, has had the work for the others."""
+        if _meter.done - self._start > _FURTHER_FIXES * self._limit.total:
+            self._kind = SearchKind.FURTHER_FIXES
+            raise _OutOfWorkError
+
+    def __enter__(self) -> Self:
+        _meter.allowance = self
+        return self
+
+    def __exit__(self, error: type[BaseException] | None, *_: object) -> bool:
+        _meter.allowance = self._outer
+        for account in (self._kind,) if self._outer else (self._kind, None):
+            self._limit.spent[account] += _meter.done - self._start
+        self.ran_out = error is _OutOfWorkError
+        if self.ran_out:
+            self._limit.cut_short.add(self._kind)
+        return self.ran_out

@@ -1,0 +1,1 @@
+"""The work limit, and the ceilings on the work of each question."""

@@ -1,0 +1,37 @@
+"""The questions about large clusters whose work has a ceiling. The benchmarks make the clusters."""
+
+from functools import partial
+from itertools import chain
+from pathlib import Path
+
+from benchmarks.clusters import every_node, large, platform, workloads
+from benchmarks.clusters.objects import write_list
+
+FILES = {
+    "platform.json": partial(platform.cluster, nodes=150),
+    "node-groups.json": partial(platform.cluster, nodes=150, karpenter=False),
+    "platform-manifests.json": platform.manifests,
+    "large.json": partial(large.cluster, nodes=200, pods=2000),
+    "daemons.json": partial(every_node.cluster, nodes=300, full=True),
+    "waiting.json": lambda: chain(workloads.cluster(nodes=200), workloads.waiting(40)),
+}
+LARGE_QUESTIONS = {
+    **{f"platform/{name}": f"{text} -f platform.json" for name, text in platform.QUESTIONS.items()},
+    **{
+        f"node-groups/{name}": f"{platform.QUESTIONS[name]} -f node-groups.json"
+        for name in ("why", "why-all", "drain")
+    },
+    "large/why": "why pending-1 -f large.json",
+    "large/why-all": "why -f large.json",
+    "daemons/why": "why ds/agent -n prod -f daemons.json",
+    "waiting/upgrade": "simulate-upgrade sts/database -f waiting.json",
+}
+
+
+def arguments_of(name: str, folder: Path) -> list[str]:
+    """Return the arguments of a question, and write its files into the folder if they are new."""
+    words = LARGE_QUESTIONS[name].split()
+    for word in FILES.keys() & words:
+        if not (folder / word).exists():
+            write_list(folder / word, FILES[word]())
+    return [*(str(folder / word) if word in FILES else word for word in words), "--complete"]

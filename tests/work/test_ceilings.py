@@ -1,0 +1,81 @@
+"""No question may take much more work than it did. Run this module to write the ceilings anew."""
+
+import json
+import tempfile
+from pathlib import Path
+from unittest import mock
+
+import pytest
+
+from kschedx.api.spread import map_sequentially
+from kschedx.api.work import work_done
+from tests.questions import QUESTIONS, ask, shared_reading
+from tests.work.large_clusters import LARGE_QUESTIONS, arguments_of
+
+FILE = Path(__file__).with_name("ceilings.json")
+CEILINGS = json.loads(FILE.read_text(encoding="utf-8"))
+LOWEST_CEILING = 50_000
+"""The ceiling of every question that the file does not list."""
+HIGHEST_CEILING_OF_CASE = 1_000_000
+"""A case has a small cluster, so no ceiling that is written anew may accept more."""
+HEADROOM = 1.25
+
+
+def work_of(arguments) -> int:
+    """Answer a question anew, in one process, and return the units of work."""
+    before = work_done()
+    with shared_reading(), mock.patch("kschedx.cli.processes.spread", map_sequentially):
+        answer = ask(*arguments)
+    assert answer.code in (0, 1), answer.err
+    return work_done() - before
+
+
+def ceiling_for(work: int) -> int:
+    """Return a round number above the work, so that small changes leave the file as it is."""
+    least = int(work * HEADROOM)
+    step = 10 ** (len(str(least)) - 1) // 2 or 1
+    return max(least // step * step + step, LOWEST_CEILING)
+
+
+def check(name, arguments):
+    work, ceiling = work_of(arguments), CEILINGS.get(name, LOWEST_CEILING)
+    assert work <= ceiling, "find out what takes more work; if it is needed, run `make generated`"
+
+
+@pytest.mark.parametrize("name", QUESTIONS)
+def test_work_of_a_case_is_below_its_ceiling(name):
+    check(name, QUESTIONS[name])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", LARGE_QUESTIONS)
+def test_work_in_a_large_cluster_is_below_its_ceiling(name, tmp_path_factory):
+    check(name, arguments_of(name, tmp_path_factory.getbasetemp()))
+
+
+def test_ceilings_are_of_questions_that_exist_and_those_of_cases_are_low():
+    cases = {name: ceiling for name, ceiling in CEILINGS.items() if name not in LARGE_QUESTIONS}
+
+    assert cases.keys() <= QUESTIONS.keys()
+    assert max(cases.values()) <= HIGHEST_CEILING_OF_CASE
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", [name for name in CEILINGS if name in QUESTIONS][::4])
+def test_work_does_not_depend_on_earlier_questions(name):
+    with mock.patch("tests.work.test_ceilings.shared_reading"):
+        alone = work_of(QUESTIONS[name])
+
+    assert [work_of(QUESTIONS[name]) for _ in range(2)] == [alone, alone]
+
+
+def write_ceilings():
+    with tempfile.TemporaryDirectory() as folder:
+        large = {name: arguments_of(name, Path(folder)) for name in LARGE_QUESTIONS}
+        ceilings = {name: ceiling_for(work_of(each)) for name, each in (QUESTIONS | large).items()}
+    listed = {name: each for name, each in ceilings.items() if each > LOWEST_CEILING}
+    FILE.write_text(json.dumps(listed, indent=1, sort_keys=True) + "\n", encoding="utf-8")
+
+
+if __name__ == "__main__":
+    write_ceilings()
