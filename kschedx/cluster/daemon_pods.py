@@ -12,7 +12,7 @@ from typing import Final
 
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node
-from kschedx.api.pod import Affinity, Container, NodeAffinity, Pod, PodStatus, Toleration
+from kschedx.api.pod import Affinity, NodeAffinity, Pod, PodStatus, Toleration
 from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
@@ -198,14 +198,6 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
             name = f"{pod.name.removesuffix(f'-{like.name}')}-{node.name}"
             metadata = replace(pod.metadata, name=name, owner_references=(of_node,))
             yield replace(pod, metadata=metadata)
-
-
-def default_requests_to_limits(container: Container) -> Container:
-    """Default the container's missing requests to its limits, as the API server does."""
-    stated = container.resources
-    return replace(
-        container, resources=replace(stated, requests={**stated.limits, **stated.requests})
-    )
 
 
 def _set_of(pod: Pod) -> str:

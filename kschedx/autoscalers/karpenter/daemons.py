@@ -24,9 +24,9 @@ from kschedx.autoscalers.karpenter.requirements import Requirements, of_pod
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.topology import untolerated_taints
-from kschedx.cluster.daemon_pods import default_requests_to_limits
 from kschedx.cluster.ownership import workload_kind
 from kschedx.ecosystem.karpenter import well_known
+from kschedx.snapshot.admission.defaults import default_requests_to_limits
 from kschedx.snapshot.snapshot import Snapshot
 
 

@@ -146,7 +146,15 @@ def tell_container(pod: Pod, container: str) -> str:
 
 def tell_rule(addition: Addition) -> str:
     """Return a sentence on a placement rule that a new pod gets."""
-    return f"A new pod gets a {addition.rule} that its template lacks{_because(addition)}."
+    return f"Admission adds a {addition.rule}{_because(addition)}."
+
+
+def join_additions(first: str, second: str) -> str:
+    """Join two sentences on additions, either of which may be empty. Name a shared source once."""
+    head, comma, source = first.rpartition(", ")
+    if comma and second.endswith(comma + source):
+        first = f"{head}."
+    return f"{first} {second}".strip()
 
 
 def _because(addition: Addition) -> str:

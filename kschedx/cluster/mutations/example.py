@@ -239,15 +239,18 @@ def _lasting_amounts(
 
 def _is_former_default(change: ChangedAmount, pod: Pod, admission: Admission) -> bool:
     """Return whether an amount that the template lacks may be the default of an earlier time."""
-    ranges = admission.limit_ranges.get(pod.namespace, ())
-    times = [item.metadata.annotations.get(WRITTEN_AT, "") for item in ranges]
-    if times and all(times) and max(times) <= (pod.metadata.creation_timestamp or ""):
+    created, ranges = pod.metadata.creation_timestamp or "", admission.limit_ranges
+    its_ranges = [
+        item.metadata
+        for item in ranges.get(pod.namespace, ())
+        if (item.metadata.creation_timestamp or "") <= created
+    ]
+    times = [metadata.annotations.get(WRITTEN_AT, "") for metadata in its_ranges]
+    if change.written is not None or (times and all(times) and max(times) <= created):
         return False
     defaults = getattr(admission.default_resources(pod.namespace), change.side)
-    return change.written is None and (
-        change.resource in defaults
-        or has_limit_range_default(pod, change.container, change.resource, change.side[:-1])
-    )
+    is_noted = has_limit_range_default(pod, change.container, change.resource, change.side[:-1])
+    return is_noted or (bool(its_ranges) and change.resource in defaults)
 
 
 def _without_controllers_rules(found: Mutation, pod: Pod, snapshot: Snapshot) -> Mutation:

@@ -101,8 +101,11 @@ class Examples:
         most = max(shared, default=0)
         best = [each for each, count in zip(alike, shared, strict=True) if count == most]
         kinds = [_outline(example.mutation) for example in best]
-        common = (each for each, kind in zip(best, kinds, strict=True) if kinds.count(kind) > 1)
-        return next(common, best[0] if best else None)
+        chosen = next(
+            (kind for kind in kinds if kinds.count(kind) > 1), kinds[0] if kinds else None
+        )
+        same = (each for each, kind in zip(best, kinds, strict=True) if kind == chosen)
+        return max(same, key=_how_much_it_shows, default=None)
 
     def model_of(self, injector: Injector) -> Example | None:
         """Return the newest example with this injector's containers at their default size."""
@@ -205,6 +208,12 @@ def _adapted_to(example: Example, pod: Pod) -> Example:
     }
     mutation = replace(example.mutation, amounts=tuple(amounts), added=added)
     return replace(example, mutation=mutation)
+
+
+def _how_much_it_shows(example: Example) -> tuple[int, bool]:
+    """Return how many values were overwritten, and whether it shows where init containers go."""
+    changes = (*example.mutation.fields, *example.mutation.selectors)
+    return sum(each.is_forced for each in changes), bool(example.template.spec.init_containers)
 
 
 def _outline(mutation: Mutation) -> object:

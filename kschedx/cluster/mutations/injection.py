@@ -14,6 +14,7 @@ from kschedx.cluster.mutations.examples import Examples
 from kschedx.cluster.mutations.mutation import Injected, Mutation, containers_of, with_amount
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.injectors import INJECTORS, Injector, SwitchPlace
+from kschedx.snapshot.admission.defaults import default_requests_to_limits
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -142,7 +143,8 @@ def _from_table(injector: Injector) -> Iterator[Injected]:
 def _overridden(container: Container, injector: Injector, settings: _Settings) -> Container:
     if settings.overrides and injector.override_drops_defaults:
         container = replace(container, resources=ResourceRequirements())
-    return _with_amounts(container, {(side, name): text for side, name, text in settings.overrides})
+    amounts = {(side, name): text for side, name, text in settings.overrides}
+    return default_requests_to_limits(_with_amounts(container, amounts))
 
 
 def _with_amounts(container: Container, amounts: Mapping[tuple[str, str], str]) -> Container:

@@ -109,7 +109,7 @@ def _admitted(pod: Pod, workload: Owner | None, admission: Admission) -> tuple[P
     doubts = list(_doubts(pod, workload, found[0], examples)) if found else []
     for each in tuple(_mutations(pod, workload, found, examples, admission.snapshot)):
         if each.mutation:
-            changed = pod_defaults(each.mutation.apply(pod), admission.server)
+            changed = each.mutation.apply(pod)
             additions += _additions(pod, changed, each)
             pod = changed
     additions += (Addition(AdditionSource.UNKNOWN, doubt) for doubt in doubts)

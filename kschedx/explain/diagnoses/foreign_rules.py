@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import islice
 
 from kschedx.api.core import Namespace
 from kschedx.api.node import Taint
@@ -128,12 +127,14 @@ def foreign_rules(evidence: Evidence) -> tuple[ForeignRule, ...]:
 
 
 def tell_added_rules(evidence: Evidence) -> Iterator[str]:
-    """Yield a sentence on the first rule that admission adds to a simulated pod, if it decides."""
+    """Yield a sentence on the first added rule that keeps a simulated pod off a node."""
     added = {addition.rule: addition for addition in additions_of(evidence.pod)}
-    rules = (rule for rule in placement_rules(evidence.pod) if rule.words in added)
-    deciding = (rule for rule in rules if _decides(rule, evidence, added=True) is not None)
-    for rule in islice((r for r in deciding if r.kind is not RuleKind.PRIORITY_CLASS), 1):
-        yield tell_rule(added[rule.words])
+    for rule in (rule for rule in placement_rules(evidence.pod) if rule.words in added):
+        causes = (cause for causes in evidence.causes.by_node.values() for cause in causes)
+        is_due = (_is_due_to(cause, rule, evidence, added=True) for cause in causes)
+        if rule.kind not in (RuleKind.PRIORITY_CLASS, RuleKind.TOLERATION) and any(is_due):
+            yield tell_rule(added[rule.words])
+            return
 
 
 def _decides(rule: PlacementRule, evidence: Evidence, *, added: bool) -> bool | None:

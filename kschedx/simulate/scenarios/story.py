@@ -9,7 +9,7 @@ from typing import Final
 from kschedx.api.record import Record
 from kschedx.api.words import agree, as_sentence, few_names, format_count
 from kschedx.cluster.health import fault_of
-from kschedx.cluster.mutations.addition import additions_of, tell_amount
+from kschedx.cluster.mutations.addition import additions_of, join_additions, tell_amount
 from kschedx.cluster.names import name_owner, relative_name
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
@@ -88,15 +88,15 @@ def cause_of(evidence: Evidence) -> PendingCause:
     return PendingCause(text, main, diagnosis.names_node_cause(evidence))
 
 
-def addition_sentences(evidence: Evidence) -> list[str]:
-    """Return a sentence on what admission adds to a Pending pod, if that keeps it off a node."""
+def tell_additions(evidence: Evidence) -> str:
+    """Return sentences on what admission adds to a Pending pod, if that keeps it off a node."""
     if not additions_of(evidence.pod):
-        return []
+        return ""
     from kschedx.explain.diagnoses.foreign_rules import tell_added_rules
 
     short = evidence.shortage.resources if evidence.shortage else ()
-    amounts = (tell_amount(evidence.attempt.pod, resource) for resource in short)
-    return [*tell_added_rules(evidence), *filter(None, amounts)][:1]
+    amounts = filter(None, (tell_amount(evidence.attempt.pod, resource) for resource in short))
+    return join_additions(next(tell_added_rules(evidence), ""), next(amounts, ""))
 
 
 def describe_nodes(groups: Sequence[NodeGroup], evidence: Evidence) -> str:

@@ -138,6 +138,14 @@ def pod_defaults(pod: Pod, server: Release) -> Pod:
     return pod
 
 
+def default_requests_to_limits(container: Container) -> Container:
+    """Default the container's missing requests to its limits, as the API server does."""
+    stated = container.resources
+    return replace(
+        container, resources=replace(stated, requests={**stated.limits, **stated.requests})
+    )
+
+
 def _has_defaults(spec: PodSpec) -> bool:
     """Check quickly whether a pod spec already has its defaults, as most stored pods do."""
     if not (spec.scheduler_name and spec.restart_policy):

@@ -106,6 +106,14 @@ def test_other_amount_than_the_default_of_its_time_is_carried_over(written_at, e
     assert cpu_of(next_pod(objects[0], [*objects, defaults])) == {"app": expected}
 
 
+def test_added_limit_does_not_replace_the_default_request():
+    objects = running(template(cpu=None), {"containers": [container("app", "100m", "2")]})
+
+    made = next_pod(objects[0], [*objects, limit_range(defaultRequest={"cpu": "100m"})])
+
+    assert (cpu_of(made), cpu_of(made, "limits")) == ({"app": "100m"}, {"app": "2"})
+
+
 def test_selector_and_toleration_are_carried_over():
     toleration = {"key": "team", "operator": "Exists"}
     objects = running(template(), {"nodeSelector": {"tier": "a"}, "tolerations": [toleration]})

@@ -7,7 +7,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import without_nodes
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.story import addition_sentences, describe_nodes, evidence_of
+from kschedx.simulate.scenarios.story import describe_nodes, evidence_of, tell_additions
 
 
 def stays_pending(simulated: SimulatedMaintenance, live: LivePod) -> str:
@@ -19,10 +19,13 @@ def stays_pending(simulated: SimulatedMaintenance, live: LivePod) -> str:
     return f"After its eviction, {name} stays Pending"
 
 
-def why_pending(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[str]:
+def why_pending(
+    simulated: SimulatedMaintenance, live: LivePod, *, is_first: bool = True
+) -> Iterator[str]:
     """Yield sentences that explain why a pod stays Pending after the drain.
 
     The explanation leaves out the cordoned nodes of the drain, which obviously reject the pod.
+    Only the first pod of a report, `is_first`, gets the sentences on what admission adds.
     """
     world, plan = simulated.world, simulated.maintenance
     evidence = evidence_of(world, live)
@@ -37,7 +40,8 @@ def why_pending(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[str]
     groups = [group for group in groups if not group.stage.permanent] or groups
     groups = without_nodes(groups, funnel.foreign) or groups
     if groups:
-        yield f"{stays}: {describe_nodes(groups, evidence)}.{_volume_zone(evidence)}"
+        why = f"{stays}: {describe_nodes(groups, evidence)}.{_volume_zone(evidence)}"
+        yield f"{why} {tell_additions(evidence)}".rstrip() if is_first else why
     elif funnel.groups:
         yield f"{stays}: no other node is left."
     elif not evidence.attempt.winners:
@@ -46,7 +50,6 @@ def why_pending(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[str]
         yield f"{stays}: {diagnose(evidence).reason(evidence)}."
     else:
         yield f"{stays}."
-    yield from addition_sentences(evidence)
     if drained and evidence.funnel.causes(SkewTooLarge, groups):
         yield "Its spread rule still counts the cordoned node."
 

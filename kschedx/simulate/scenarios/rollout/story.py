@@ -303,11 +303,11 @@ class RolloutTeller:
             why = f"{stays} although it fits a node, because nothing makes the scheduler retry it."
             return Story(f"{name} is not scheduled", (why, self._wait()))
         found = story.cause_of(evidence)
-        cause, main, added = found.text, found.main_clause, story.addition_sentences(evidence)
+        cause, main, added = found.text, found.main_clause, story.tell_additions(evidence)
         if not story.fits_headline(cause):
             short = main if story.fits_headline(main) else f"no node can take {name}"
             return Story(
-                short, (f"{stays}: {cause}.", *added, self._wait()), addition="".join(added)
+                short, (f"{stays}: {cause}.", *filter(None, [added]), self._wait()), addition=added
             )
         left = evidence.funnel.left
         if (
@@ -321,10 +321,10 @@ class RolloutTeller:
             sentences = [f"{stays}."]
         else:
             sentences = [f"{stays}: {story.describe_nodes(left, evidence)}."]
-        sentences += (*added, self._wait())
+        sentences += (*filter(None, [added]), self._wait())
         if old := next((each for each in self._rollout.not_ready if each.terminating), None):
             sentences.append(f"{self._subject(old)} {story.why_not_removed(self._world, old)}.")
-        return Story(cause, tuple(sentences), addition="".join(added))
+        return Story(cause, tuple(sentences), addition=added)
 
     @cached_property
     def _holders(self) -> list[Thief]:
