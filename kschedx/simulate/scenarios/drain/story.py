@@ -265,7 +265,7 @@ class DrainTeller:
         """Yield why workloads lose pods. `told` is the `Story.pending` of an earlier story."""
         if pending := next((each.pending[0] for each in losing if each.pending), None):
             live = self._world.store.pods[pending]
-            why, *more = why_pending(self._simulated, live, is_first=not told)
+            why, *more = why_pending(self._simulated, live, is_first=not self._blocked)
             yield from more if stays_pending(self._simulated, live) == told else (why, *more)
         if bare := [each.key for each in losing if each.kind == "Pod"]:
             yield (
