@@ -182,7 +182,8 @@ class AutoscalerLoop:
         if not any(map(self._may_add_for, pods)):
             return
         asked = {pod.key for pod in pods}
-        for ordered in self._autoscaling.of(self._cluster()).plan(pods):
+        plan = world.shared(AUTOSCALER, lambda: self._autoscaling.of(self._cluster()).plan(pods))
+        for ordered in plan:
             # Karpenter plans for every pending pod, also for those that have had their nodes.
             if asked.isdisjoint(ordered.pods):
                 continue
@@ -197,6 +198,9 @@ class AutoscalerLoop:
 
         Most clusters have such a pod, and every scan would plan for it in vain.
         """
+        return self._world.shared((AUTOSCALER, pod.key), partial(self._has_chance, pod))
+
+    def _has_chance(self, pod: Pod) -> bool:
         cluster = self._world.cluster
         objects = dict(cluster.snapshot.objects)
         objects.pop(PodDisruptionBudget, None)  # their status changes with the pods

@@ -26,6 +26,7 @@ from typing import Final, Generic, Protocol, TypeVar
 
 from kschedx.api.record import Record
 from kschedx.api.work import detail_limit
+from kschedx.simulate.shared_results import SharedResults
 
 MAX_RUNS: Final = 8
 """Maximum number of simulations in one search through possible orders of events.
@@ -108,6 +109,8 @@ class Choices:
     races: dict[Race, int] = field(default_factory=dict)
     """The races that have come up, with their places in `made`."""
 
+    results: SharedResults = field(default_factory=SharedResults, compare=False)
+
     def choose(self, options: int) -> int:
         """Pick one of `options` possibilities, record the choice, and return its index."""
         number = len(self.made)
@@ -120,6 +123,7 @@ class Choices:
             choice = options - 1 if self.last else 0
         self.made.append(choice)
         self.options.append(options)
+        self.results.mark_choice()
         return choice
 
     def decide(self, race: Race, options: int = 2) -> int:
@@ -172,7 +176,8 @@ class Choices:
         return [*races, *samples, *(c for c in islice(changed, MAX_ALTERNATIVES) if c not in races)]
 
     def _changed(self, number: int, option: int) -> Choices:
-        return Choices((*self.made[:number], option), last=self.last)
+        fixed = (*self.made[:number], option)
+        return Choices(fixed, last=self.last, results=self.results.until_choice(number))
 
 
 class Run(Protocol):

@@ -6,7 +6,7 @@ Differences: an attempt takes no time; binding never fails.
 """
 
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from functools import partial
 from itertools import islice
 from typing import Final
@@ -54,12 +54,21 @@ def run(world: World) -> bool:
             entry = _choose_among_equals(world, entries[0])
             entries = (_choose_by_backoff(world, entry) if has_races else entry,)
         waiting = [live for entry in entries if (live := _pending_pod(world, entry)) is not None]
-        decisions = world.decisions.session([live.view for live in waiting], world.cluster)
+        decisions = _session(world, [live.view for live in waiting])
         for entry in entries:
             live = _pending_pod(world, entry)
             if live is not None:
                 _apply_decision(world, decisions[live.key], entry, live)
     return tried
+
+
+def _decide(world: World, pod: PodView) -> Decision:
+    return world.shared(pod.key, lambda: world.decisions.decide(pod, world.cluster))
+
+
+def _session(world: World, pods: Sequence[PodView]) -> Mapping[str, Decision]:
+    keys = tuple([pod.key for pod in pods])
+    return world.shared(keys, lambda: world.decisions.session(pods, world.cluster))
 
 
 def _plugins_if_skippable(world: World, pod: PodView) -> frozenset[str] | None:
@@ -73,7 +82,7 @@ def _plugins_if_skippable(world: World, pod: PodView) -> frozenset[str] | None:
         return None
     if live.owner is not None and world.store.top_owner(live.owner) in world.watched:
         return None
-    decision = world.decisions.decide(pod, world.cluster)
+    decision = _decide(world, pod)
     return None if decision.unknown_reason or _changes_something(decision) else decision.rejected_by
 
 
@@ -97,7 +106,7 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
         return entry
     if world.watched.isdisjoint(map(world.store.workload_of, (one, another))):
         return entry
-    decisions = world.decisions.session((one.view, another.view), world.cluster)
+    decisions = _session(world, (one.view, another.view))
     # If both fail, they come in any order again next time.
     if not any(map(_changes_something, decisions.values())) or world.choose(2) == 0:
         return entry
@@ -112,7 +121,7 @@ def _choose_by_backoff(world: World, entry: QueuedPod) -> QueuedPod:
     """
 
     def acts(queued: QueuedPod) -> bool:
-        return _changes_something(world.decisions.decide(queued.pod, world.cluster))
+        return _changes_something(_decide(world, queued.pod))
 
     def group_of(queued: QueuedPod) -> str | None:
         is_watched = world.store.pods[queued.key].owner in world.watched

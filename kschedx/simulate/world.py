@@ -6,9 +6,9 @@ Each simulation has its own World and changes it. The pods, views and workloads 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from functools import partial
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, TypeVar
 
 from kschedx.api.devices import ResourceClaimTemplate
 from kschedx.api.meta import Object
@@ -52,6 +52,8 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import RACING_KINDS, Choices, Race
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.snapshot.snapshot import Snapshot
+
+T = TypeVar("T")
 
 MIN_REPORTED_BACKOFF_SECONDS: Final = 10
 """Shortest controller backoff that is recorded as a simulation event.
@@ -204,6 +206,10 @@ class World:
         It is replaced when a selector changes.
         """
         return self.initial.budgets
+
+    def shared(self, subject: Hashable, compute: Callable[[], T]) -> T:
+        """Return `compute()`, or its result in an order of events that was the same until now."""
+        return self.choices.results.get((subject, self.now), compute, len(self.cluster.nodes))
 
     def is_dead(self, name: str) -> bool:
         """Whether a node's kubelet does nothing. One that has replaced a dead node works."""
