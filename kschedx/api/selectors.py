@@ -7,7 +7,7 @@ such a list.
 """
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Hashable, Iterator, Mapping
 from functools import lru_cache
 from typing import Final, Self
 
@@ -216,6 +216,20 @@ class Selector:
 
 NOTHING: Final = Selector({}, None)
 EVERYTHING: Final = Selector({}, ())
+
+
+def shared(selector: Selector) -> Selector:
+    """Return one object for equal selectors, so that they can be the key of a cache."""
+    parts = [(r.key, r.operator, r.values) for r in selector.requirements or ()]
+    known = _place_for((selector.exact, selector.requirements is None, *parts))
+    if not known:
+        known.append(selector)
+    return known[0]
+
+
+@lru_cache(maxsize=4096)
+def _place_for(content: Hashable) -> list[Selector]:
+    return []
 
 
 def parse(selector: LabelSelector | None) -> Selector:

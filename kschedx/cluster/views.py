@@ -127,7 +127,7 @@ class ClusterView:
     def cached_for_namespace(
         self, compute: Callable[[ClusterView, str, K], T], namespace: str, key: K
     ) -> T:
-        """Return `compute(self, namespace, key)`, which must read only its pods on nodes.
+        """Return `compute(self, namespace, key)`, which may read nodes and its pods there.
 
         Views that are made from this one by changing other pods share the result.
         """

@@ -130,6 +130,8 @@ class _Shape:
         """
         self.spec = ""
         """The pods' namespace and spec as text, used in the cache key for their filter results."""
+        self.siblings = ""
+        """For a nominated pod, the key that it would share with its replicas otherwise."""
         self.waits_on: _OwnNode | None = None
         """Set while the pod waits for its victims to stop on the only node that it can use."""
 
@@ -149,6 +151,8 @@ class DecisionCache(Decisions):
         self._rejections: dict[Hashable, Rejections | None] = {}
         self._leading: dict[Hashable, Rejections] = {}
         """The results of the leading node filters, by their states."""
+        self._prepared: dict[str, Filters] = {}
+        """The filters of nominated pods for the present nodes and snapshot, by `siblings`."""
         self._differences = _Differences()
         self._cluster: ClusterView | None = None
         self._state = _State([], Snapshot(), {}, frozenset(), math.inf)
@@ -187,6 +191,8 @@ class DecisionCache(Decisions):
                 self._unique_labels.clear()
             old, new = _lowest_priority(before), _lowest_priority(after)
             lowest = _lowest_priority(nodes) if old == lowest < new else min(lowest, new)
+        if nodes is not self._state.nodes or cluster.snapshot is not self._state.snapshot:
+            self._prepared.clear()
         self._cluster = cluster
         self._state = _State(
             nodes, cluster.snapshot, cluster.nominated, cluster.required_anti_affinities, lowest
@@ -218,7 +224,7 @@ class DecisionCache(Decisions):
         dry_runs = pod.is_nominated or self._state.lowest_priority < pod.priority
         charge(Units.POD_DECIDED)
         cached = self._update_rejections(pod, cluster, shape)
-        rejections = cached or self._rejections_beyond_node(pod, cluster)
+        rejections = cached or self._rejections_beyond_node(pod, cluster, shape)
         decision = None
         if rejections is not None and not rejections.fits:
             decision = (
@@ -279,7 +285,9 @@ class DecisionCache(Decisions):
             known = self._rejections[spec] = None
         return known
 
-    def _rejections_beyond_node(self, pod: PodView, cluster: ClusterView) -> Rejections | None:
+    def _rejections_beyond_node(
+        self, pod: PodView, cluster: ClusterView, shape: _Shape
+    ) -> Rejections | None:
         """Return the filter results for a pod whose filters also read other nodes, or claims.
 
         Most nodes reject it earlier, for their taints, labels or room, and that part is cached.
@@ -288,7 +296,7 @@ class DecisionCache(Decisions):
         if is_one_per_node(pod.pod) or self.scheduler.hold_verdict(pod, cluster) is not None:
             return None
         try:
-            filters = self._prepare(pod, cluster)
+            filters = self._filters(pod, cluster, shape)
             if not _looks_at_each_node(filters) or filters.devices is not None:
                 return None
             leading, nodes = filters.leading_node_filters(), self._state.nodes
@@ -302,6 +310,18 @@ class DecisionCache(Decisions):
             return known.completed_by(filters, cluster)
         except CycleError:
             return None
+
+    def _filters(self, pod: PodView, cluster: ClusterView, shape: _Shape) -> Filters:
+        """Prepare the filters, once for all replicas that wait for their victims."""
+        if not pod.is_nominated:
+            return self._prepare(pod, cluster)
+        if not shape.siblings:
+            status = replace(pod.pod.status, nominated_node_name="")
+            plain = replace(pod, pod=replace(pod.pod, status=status))
+            shape.siblings = self.scheduler.equivalence_key(plain)
+        if shape.siblings not in self._prepared:
+            self._prepared[shape.siblings] = self._prepare(pod, cluster)
+        return self._prepared[shape.siblings].reuse_for(pod, cluster)
 
     def _preempt(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision:
         dry_runs = rejections.dry_runs

@@ -9,6 +9,7 @@ import pytest
 
 from benchmarks.clusters import every_node
 from benchmarks.clusters.objects import write_list
+from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.cli.main import run
 from kschedx.cluster.pod_view import PodView
@@ -186,12 +187,17 @@ def changed_once(random: Random, at: ClusterView, name: str) -> ClusterView:
 
 def test_cached_decisions_equal_fresh_ones_for_pods_whose_filters_read_other_nodes() -> None:
     scheduler, kinds = KubeScheduler(RELEASE), Counter()
-    for seed in range(60):
+    for seed in range(30):
         random, memory = Random(seed), scheduler.decisions()
         at = cluster(
             *(node(f"n{n}", labels={"zone": f"z{n % 3}", "host": f"n{n}"}) for n in range(5))
         )
         pods = [at.view(with_rule(random, f"p{n}", priority=random.randrange(4))) for n in range(3)]
+        for number in range(2):  # replicas of the first, which wait for their victims
+            status = msgspec.structs.replace(pods[0].pod.status, nominated_node_name=f"n{number}")
+            metadata = msgspec.structs.replace(pods[0].pod.metadata, name=f"nominated-{number}")
+            pods.append(at.view(Pod(metadata=metadata, spec=pods[0].pod.spec, status=status)))
+            at = at.with_waiting(pods[-1])
         for step in range(30):
             at = changed_once(random, at, f"other-{step}")
             for view in pods:
@@ -223,3 +229,17 @@ def test_cached_decisions_equal_fresh_ones_while_many_pods_wait_for_victims(tmp_
 
     assert run(["why", "agent-0", "-f", str(path), "--complete"]) == 0
     assert nominated == {"agent", "web"}
+
+
+def test_pods_for_a_spread_are_counted_again_only_if_their_namespace_changes(monkeypatch):
+    select, counted = ClusterView.select, []
+    monkeypatch.setattr(ClusterView, "select", lambda *args: counted.append(1) or select(*args))
+    spread = {"topologyKey": "zone", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    spec = {"topologySpreadConstraints": [{**spread, "labelSelector": {"matchLabels": {"a": "b"}}}]}
+    scheduler, at = KubeScheduler(RELEASE), cluster(node("n1", labels={"zone": "z"}))
+
+    for number, namespace in enumerate(["other", "other", "other", "default"]):
+        at = at.with_objects([asking("1", f"placed-{number}", node="n1", namespace=namespace)])
+        scheduler.rules(at.view(asking("1", f"new-{number}", spec=spec)), at)
+
+    assert len(counted) == 2

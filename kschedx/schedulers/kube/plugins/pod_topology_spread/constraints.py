@@ -14,7 +14,15 @@ from kschedx.api.label_syntax import label_key_error
 from kschedx.api.pod import Toleration, TopologySpreadConstraint
 from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
-from kschedx.api.selectors import EVERYTHING, NOTHING, Selector, SelectorError, from_labels, parse
+from kschedx.api.selectors import (
+    EVERYTHING,
+    NOTHING,
+    Selector,
+    SelectorError,
+    from_labels,
+    parse,
+    shared,
+)
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
@@ -129,7 +137,11 @@ def spread_constraints(
         constraints = [replace(constraint, selector=selector) for constraint in constraints]
     keys = list(dict.fromkeys(constraint.topology_key for constraint in constraints))
     return tuple(
-        replace(each, slot=index if release.minor >= 33 else keys.index(each.topology_key))
+        replace(
+            each,
+            selector=shared(each.selector),
+            slot=index if release.minor >= 33 else keys.index(each.topology_key),
+        )
         for index, each in enumerate(constraints)
     )
 

@@ -101,31 +101,10 @@ class SpreadState(Record, dict=True):
     def of(
         cls, pod: PodView, constraints: tuple[SpreadConstraint, ...], cluster: ClusterView
     ) -> SpreadState:
-        empty = cls(pod, RequiredNodeAffinity.of(pod.pod), constraints)
-        return replace(empty, counts=tuple(map(DomainCounts, empty._count_pods(cluster))))
-
-    def _count_pods(self, cluster: ClusterView) -> list[dict[str, int]]:
-        """Count the matching pods in each domain, for each spread constraint.
-
-        The result is indexed by the constraint's `slot`. A node is skipped if it lacks one of the
-        topology keys, or if `nodeAffinityPolicy` or `nodeTaintsPolicy` excludes it.
-        """
-        tolerations = self.pod.pod.spec.tolerations
-        rules = tuple(replace(each, selector=NOTHING) for each in self.constraints)
-        key = rules, tolerations, self.required
-        counts = [dict.fromkeys(each, 0) for each in cluster.cached_for_nodes(_domains, key)]
-        matching = [each.count_matching(self.pod.namespace, cluster) for each in self.constraints]
-        for name in set[str]().union(*matching):
-            node = cluster.nodes[name]
-            if has_all_keys(node, self.constraints):
-                here = {
-                    each.slot: (node.labels[each.topology_key], by_node.get(name, 0))
-                    for each, by_node in zip(self.constraints, matching, strict=True)
-                    if each.counts(node, tolerations, self.required)
-                }
-                for slot, (domain, count) in here.items():
-                    counts[slot][domain] += count
-        return counts
+        required = RequiredNodeAffinity.of(pod.pod)
+        rules = constraints, pod.pod.spec.tolerations, required
+        counts = cluster.cached_for_namespace(_count_pods, pod.namespace, rules)
+        return cls(pod, required, constraints, counts)
 
     @property
     def keys(self) -> tuple[str, ...]:
@@ -201,12 +180,39 @@ class SpreadState(Record, dict=True):
         )
 
 
-def _domains(
-    cluster: ClusterView,
-    key: tuple[Sequence[SpreadConstraint], Sequence[Toleration], RequiredNodeAffinity],
-) -> list[list[str]]:
+_SpreadRules = tuple[tuple[SpreadConstraint, ...], tuple[Toleration, ...], RequiredNodeAffinity]
+"""A pod's constraints, with the tolerations and the affinity that decide which nodes count."""
+
+
+def _count_pods(
+    cluster: ClusterView, namespace: str, rules: _SpreadRules
+) -> tuple[DomainCounts, ...]:
+    """Count the matching pods in each domain, at each constraint's `slot`.
+
+    A node is skipped if it lacks one of the topology keys, or if `nodeAffinityPolicy` or
+    `nodeTaintsPolicy` excludes it.
+    """
+    constraints, tolerations, required = rules
+    for_any_pods = tuple(replace(each, selector=NOTHING) for each in constraints)
+    domains = cluster.cached_for_nodes(_domains, (for_any_pods, tolerations, required))
+    counts = [dict.fromkeys(each, 0) for each in domains]
+    matching = [each.count_matching(namespace, cluster) for each in constraints]
+    for name in set[str]().union(*matching):
+        node = cluster.nodes[name]
+        if has_all_keys(node, constraints):
+            here = {
+                each.slot: (node.labels[each.topology_key], by_node.get(name, 0))
+                for each, by_node in zip(constraints, matching, strict=True)
+                if each.counts(node, tolerations, required)
+            }
+            for slot, (domain, count) in here.items():
+                counts[slot][domain] += count
+    return tuple(map(DomainCounts, counts))
+
+
+def _domains(cluster: ClusterView, rules: _SpreadRules) -> list[list[str]]:
     """Return the domains that count for a pod's constraints, at each constraint's `slot`."""
-    constraints, tolerations, required = key
+    constraints, tolerations, required = rules
     found: list[list[str]] = [[] for _ in {each.slot for each in constraints}]
     keys = tuple(each.topology_key for each in constraints)
     for domains, nodes in cluster.index.by_labels(keys).items():
