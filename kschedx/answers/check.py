@@ -116,7 +116,12 @@ def check(  # noqa: PLR0913
         for each in resource_change.checked(manifests)
     )
     failing = {finding.object for finding in reported if is_error(finding)}
-    limits = (*assumed, *snapshot.warnings, *delivery.limits(failing), *assumed_additions(applied))
+    limits = (
+        *assumed,
+        *snapshot.warnings,
+        *delivery.limits(failing),
+        *assumed_additions(applied, reported),
+    )
     judged = {finding.object for finding in new if finding.rule != NotChecked.code}
     queued = (
         Checked(name, place, NEW)

@@ -7,7 +7,7 @@ pkg/apis/core/validation ValidateResourceRequirements (v1.35.4).
 Differences: none.
 """
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, Self
 
 from kschedx.api.core import Namespace
@@ -36,7 +36,8 @@ from kschedx.cluster.accounting import (
     thousandths,
 )
 from kschedx.cluster.events import Reported
-from kschedx.cluster.mutations.addition import tell_container
+from kschedx.cluster.mutations.addition import is_injected, tell_container
+from kschedx.cluster.mutations.injection import container_with_net_admin
 from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.named_objects import NAMED, exists, names_in
 from kschedx.cluster.ownership import template_of
@@ -46,6 +47,8 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _EXPECTED: Final = ("ordered-ready", "paused", "suspended")
 """The codes for pods that a controller deliberately does not create yet, such as "paused"."""
+_NET_ADMIN: Final = frozenset({("adds-non-default", ""), ("adds", "")})
+"""The traits of a container that adds this capability."""
 
 
 class NotCreated(Record):
@@ -79,6 +82,8 @@ class CreationRefusal(NotCreated, kw_only=True):
     """False if it is on record, but may not hold for this pod."""
     addition: Hidden[str] = ""
     """A sentence on what admission adds to the pod, if that is part of what is refused."""
+    injected: Hidden[str] = ""
+    """The injected container that is at fault; empty if the template is."""
 
     @property
     def evidence(self) -> tuple[str, ...]:
@@ -87,6 +92,11 @@ class CreationRefusal(NotCreated, kw_only=True):
             return (self.addition,) if self.addition else ()
         words = self.report.with_words if self.report.is_verbatim else ""
         return (f"Its controller reports {self.report.reason}{words}.",)
+
+    def blaming(self, pod: Pod, container: str) -> Self:
+        """Return the refusal with what admission has done to the container that is at fault."""
+        injected = container if is_injected(pod, container) else ""
+        return replace(self, addition=tell_container(pod, container), injected=injected)
 
     @property
     def doubt(self) -> str:
@@ -123,11 +133,11 @@ def refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[Creatio
     """
     yield from namespace_deletion(admission.snapshot, pod.namespace)
     yield from _missing_objects(pod, source, admission.snapshot)
-    yield from _pod_security(admission, source)
+    yield from _pod_security(pod, admission, source)
     limit_ranges = admission.limit_ranges.get(pod.namespace, ())
     for refusal in invalid_resources(pod):
         name = _source_of_limit(refusal, template_of(source), limit_ranges)
-        yield replace(refusal, name=name, addition=tell_container(pod, refusal.container))
+        yield replace(refusal, name=name).blaming(pod, refusal.container)
     for limit_range in limit_ranges:
         for item in limit_range.spec.limits:
             yield from _outside_limits(pod, limit_range.name, item, Accounting.of(admission.server))
@@ -150,29 +160,38 @@ def _missing_objects(pod: Pod, source: Object, snapshot: Snapshot) -> Iterator[C
             yield CreationRefusal(code, f"{about} does not exist", name=name, about=about)
 
 
-def _pod_security(admission: Admission, source: Object) -> Iterator[SecurityRefusal]:
-    level = SecurityLevel.of(source.namespace, admission.snapshot, admission.server)
-    traits = level and traits_of(source, admission.snapshot)
-    if level is None or not traits:
+def _pod_security(pod: Pod, admission: Admission, source: Object) -> Iterator[SecurityRefusal]:
+    snapshot = admission.snapshot
+    level = SecurityLevel.of(source.namespace, snapshot, admission.server)
+    if level is None:
         return
+    traits = traits_of(source, snapshot) or frozenset()
     rules = level.violated_by(traits)
-    if any(rule.is_required for rule in rules) and _is_completed(
-        source.namespace, admission.snapshot
-    ):
+    if any(rule.is_required for rule in rules) and _is_completed(source.namespace, snapshot):
         rules = [rule for rule in rules if not rule.is_required]
     if rules:
-        reasons = ", ".join(dict.fromkeys(rule.reason for rule in rules))
-        message = f'Pod Security at the level {level.name} objects to "{reasons}"'
-        clause = f"Pod Security forbids new pods at the level {level.name}"
-        yield SecurityRefusal(
-            "pod-security-violated",
-            message,
-            clause,
-            level.name,
-            traits=traits,
-            rules=tuple(rules),
-            reasons=reasons,
-        )
+        yield _security_refusal(level, traits, rules)
+    elif container := container_with_net_admin(pod, snapshot):
+        traits |= _NET_ADMIN
+        if rules := level.violated_by(_NET_ADMIN):
+            addition = f"The injected container {container} needs the capability NET_ADMIN."
+            refusal = _security_refusal(level, traits, rules)
+            yield replace(refusal, addition=addition, injected=container)
+
+
+def _security_refusal(
+    level: SecurityLevel, traits: Traits, rules: Sequence[SecurityRule]
+) -> SecurityRefusal:
+    reasons = ", ".join(dict.fromkeys(rule.reason for rule in rules))
+    return SecurityRefusal(
+        "pod-security-violated",
+        f'Pod Security at the level {level.name} objects to "{reasons}"',
+        f"Pod Security forbids new pods at the level {level.name}",
+        level.name,
+        traits=traits,
+        rules=tuple(rules),
+        reasons=reasons,
+    )
 
 
 def _is_completed(namespace: str, snapshot: Snapshot) -> bool:
@@ -268,12 +287,11 @@ def _outside_limits(
                 f"LimitRange {limit_range} forbids them, as {subject} {problem}",
                 limit_range,
                 about=f"LimitRange {limit_range} {subject} {bound} {name}",
-                addition=tell_container(pod, container_name),
                 container=container_name,
                 resource=name,
                 side="requests" if bound == "min" else "limits",
                 accepted=accepted,
-            )
+            ).blaming(pod, container_name)
 
 
 def _violations(

@@ -91,9 +91,8 @@ def quota_refusals(
         if required:
             names = join_names([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
             problem = f" requires every container to set {names}"
-            told = (tell_container(pod.pod, name) for name in _lacking(required[0], pod))
-            refusal = _refusal(quota, required[0], problem, 0, 0)
-            yield replace(refusal, addition=next(filter(None, told), ""))
+            changed = (n for n in _lacking(required[0], pod) if tell_container(pod.pod, n))
+            yield _refusal(quota, required[0], problem, 0, 0).blaming(pod.pod, next(changed, ""))
         for resource in sorted(quota.spec.hard.keys() - required):
             if reported:
                 used = amount(_strip_quota_prefix(resource), quota.status.used.get(resource, 0))

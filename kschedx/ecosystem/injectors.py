@@ -45,6 +45,8 @@ class Sidecar(NamedTuple):
     keeps_running: bool = True
     unless: tuple[str, str] = ("", "")
     """The pod annotation, with its value, that leaves this container out."""
+    needs_net_admin: bool = False
+    """Whether it adds NET_ADMIN and NET_RAW. With the product's CNI plugin, it is not injected."""
 
 
 class Injector(NamedTuple):
@@ -101,7 +103,7 @@ INJECTORS: Final = (
             Switch(_LABEL, "istio.io/rev"),
         ),
         sidecars=(
-            Sidecar("istio-init", is_init=True, keeps_running=False),
+            Sidecar("istio-init", is_init=True, keeps_running=False, needs_net_admin=True),
             Sidecar("istio-proxy", is_init=True),
         ),
         defaults=_amounts("100m", "128Mi", "2", "1Gi"),
@@ -119,7 +121,7 @@ INJECTORS: Final = (
             Switch(SwitchPlace.NAMESPACE_ANNOTATION, "linkerd.io/inject", "enabled"),
         ),
         sidecars=(
-            Sidecar("linkerd-init", is_init=True, keeps_running=False),
+            Sidecar("linkerd-init", is_init=True, keeps_running=False, needs_net_admin=True),
             Sidecar("linkerd-proxy", is_init=True),
         ),
         overrides=_annotations("config.linkerd.io/proxy-", _REQUEST_AND_LIMIT),
@@ -178,6 +180,9 @@ INJECTORS: Final = (
 )
 INJECTOR_OF: Final = {name: row for row in INJECTORS for name in row.container_names}
 """The injector of each well-known container."""
+WITH_NET_ADMIN: Final = frozenset(
+    sidecar.name for row in INJECTORS for sidecar in row.sidecars if sidecar.needs_net_admin
+)
 SWITCH_KEYS: Final = frozenset(switch.key for row in INJECTORS for switch in row.switches)
 SWITCH_ANNOTATIONS: Final = frozenset(
     {
@@ -199,7 +204,7 @@ def is_unlisted_switch(key: str, value: str) -> bool:
     return is_switch and key not in SWITCH_KEYS and not any(row.domain in key for row in INJECTORS)
 
 
-def request_annotation(container: str, resource: str) -> str:
-    """Return the pod annotation that sets a request of an injected container; else empty."""
+def amount_annotation(container: str, resource: str, side: str = REQUESTS) -> str:
+    """Return the pod annotation that sets an amount of an injected container; else empty."""
     row = INJECTOR_OF.get(container)
-    return row.overrides.get((REQUESTS, resource), "") if row else ""
+    return row.overrides.get((side, resource), "") if row else ""

@@ -259,7 +259,7 @@ def _where_request_is_set(edit: LowerRequest, on: PodAndRejectingNode) -> Edit |
         written = amount(edit.resource, container.resources.requests.get(edit.resource, 0))
         if (container.name, written) == (edit.container, edit.before):
             return edit
-    return CapRequest.of(updates.autoscaler, edit)
+    return CapRequest.of(pod.namespace, updates.autoscaler, edit)
 
 
 def _resource_deletions(cause: InsufficientResource, on: PodAndRejectingNode) -> Iterator[Edit]:

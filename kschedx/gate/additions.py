@@ -1,6 +1,6 @@
 """What `check` assumes, or cannot tell, about the changes that admission makes to new pods."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from kschedx.api.core import Namespace
@@ -10,19 +10,25 @@ from kschedx.cluster.mutations.addition import additions_of, assumptions_on
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.applied import Applied
+from kschedx.gate.findings import Finding
 from kschedx.gate.targets import SAME, CheckTarget
 from kschedx.snapshot.admission.admit import Admission
 
 _MAX_ASSUMPTIONS: Final = 3
 
 
-def assumed_additions(applied: Applied) -> Iterator[str]:
-    """Yield a note for each addition that no pod of the workload itself shows."""
+def assumed_additions(applied: Applied, findings: Iterable[Finding]) -> Iterator[str]:
+    """Yield a note for each addition that no pod of the workload itself shows.
+
+    An assumption that one of the `findings` states is not repeated.
+    """
+    told = {(finding.object, note) for finding in findings for note in finding.notes}
     admission = Admission(applied.with_non_workloads, applied.control_plane.server)
     workloads: dict[str, list[str]] = {}
     for target in (target for target in applied.targets if target.change != SAME):
         for clause in assumptions_on([next_pod_of(target.item, admission)], assumed=True):
-            workloads.setdefault(clause, []).append(str(target.shown))
+            if (target.shown, f"This assumes that {clause}.") not in told:
+                workloads.setdefault(clause, []).append(str(target.shown))
     for clause, names in list(workloads.items())[:_MAX_ASSUMPTIONS]:
         yield f"for {few_names(names)}, the check assumes that {clause}"
     if (more := len(workloads) - _MAX_ASSUMPTIONS) > 0:

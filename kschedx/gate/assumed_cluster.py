@@ -87,7 +87,8 @@ def assumption(cluster: Snapshot) -> str:
 def without_cluster_fixes(finding: Finding) -> Finding:
     """Return the finding without the fixes that would change the assumed cluster."""
     direct = tuple(fix for fix in finding.fixes if not fix.ask)
-    if direct == finding.fixes:
+    # A quota or a level of Pod Security is not assumed, but comes from the manifests.
+    if direct == finding.fixes or finding.rule == "not-created":
         return finding
     return replace(finding, fixes=direct, remedy="If your cluster has more nodes, set --nodes.")
 

@@ -135,10 +135,15 @@ def tell_amount(view: PodView, resource: str) -> str:
     return f"The injected {names} {adds}{_because(first)}."
 
 
+def is_injected(pod: Pod, container: str) -> bool:
+    """Return whether admission adds this container to a new pod."""
+    return any(each.is_injected and each.container == container for each in additions_of(pod))
+
+
 def tell_container(pod: Pod, container: str) -> str:
     """Return a sentence if a container of a new pod is not as its template has it; else empty."""
     for addition in additions_of(pod):
-        if addition.container == container:
+        if container and addition.container == container:
             what = "is injected" if addition.is_injected else "gets other resources"
             return f"Container {container} {what}{_because(addition)}."
     return ""

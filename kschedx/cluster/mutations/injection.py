@@ -8,12 +8,18 @@ from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Container, Pod, PodSpec, PodTemplate, ResourceRequirements
 from kschedx.api.quantity import is_quantity
 from kschedx.api.record import Record, replace
-from kschedx.cluster.mutations.addition import AdditionSource
+from kschedx.cluster.mutations.addition import AdditionSource, additions_of
 from kschedx.cluster.mutations.example import Example
-from kschedx.cluster.mutations.examples import Examples
+from kschedx.cluster.mutations.examples import Examples, examples_in
 from kschedx.cluster.mutations.mutation import Injected, Mutation, containers_of, with_amount
 from kschedx.cluster.ownership import Owner
-from kschedx.ecosystem.injectors import INJECTORS, Injector, SwitchPlace
+from kschedx.ecosystem.injectors import (
+    INJECTOR_OF,
+    INJECTORS,
+    WITH_NET_ADMIN,
+    Injector,
+    SwitchPlace,
+)
 from kschedx.snapshot.admission.defaults import default_requests_to_limits
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -98,6 +104,20 @@ def changed_injections(
                 yield injector, changed
 
 
+def container_with_net_admin(pod: Pod, snapshot: Snapshot) -> str:
+    """Return an injected container of a new pod that needs NET_ADMIN; empty if it has none.
+
+    The table alone is no evidence, because the installation may use a CNI plugin instead.
+    """
+    for addition in additions_of(pod):
+        name = addition.container
+        if addition.is_injected and name in WITH_NET_ADMIN:
+            is_seen = addition.source is not AdditionSource.INJECTOR
+            if is_seen or examples_in(snapshot).model_of(INJECTOR_OF[name]):
+                return name
+    return ""
+
+
 def _settings_of(
     example: Example, injector: Injector, workload: Owner | None, snapshot: Snapshot
 ) -> _Settings:
@@ -149,5 +169,6 @@ def _overridden(container: Container, injector: Injector, settings: _Settings) -
 
 def _with_amounts(container: Container, amounts: Mapping[tuple[str, str], str]) -> Container:
     for (side, resource), text in amounts.items():
-        container = with_amount(container, side, resource, text if is_quantity(text) else None)
+        is_valid = is_quantity(text) and not text.startswith("-")
+        container = with_amount(container, side, resource, text if is_valid else None)
     return container

@@ -41,7 +41,7 @@ from kschedx.snapshot.snapshot import Snapshot, with_annotation
 def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     """Return the pod as the API server stores it. Its owner reference names its workload."""
     workload = workload_of(pod, admission.snapshot)
-    stored, additions = _admitted(pod, workload, admission)
+    stored, additions = _admitted(pod, workload, admission, examples_in(admission.snapshot))
     if autoscaler := autoscaler_of(workload, admission.snapshot):
         stored, changes = with_recommendation(stored, autoscaler, admission, additions)
         additions += changes
@@ -101,10 +101,11 @@ def _from_template(item: Object, template: PodTemplate) -> Pod:
     return Pod(metadata=metadata, spec=template.spec)
 
 
-def _admitted(pod: Pod, workload: Owner | None, admission: Admission) -> tuple[Pod, list[Addition]]:
+def _admitted(
+    pod: Pod, workload: Owner | None, admission: Admission, examples: Examples
+) -> tuple[Pod, list[Addition]]:
     """Return the pod after the webhooks and the API server's plugins, and what the former add."""
     pod, additions = pod_defaults(pod, admission.server), list[Addition]()
-    examples = examples_in(admission.snapshot)
     found = examples.for_pod(pod, workload)
     doubts = list(_doubts(pod, workload, found[0], examples)) if found else []
     for each in tuple(_mutations(pod, workload, found, examples, admission.snapshot)):
@@ -112,6 +113,8 @@ def _admitted(pod: Pod, workload: Owner | None, admission: Admission) -> tuple[P
             changed = each.mutation.apply(pod)
             additions += _additions(pod, changed, each)
             pod = changed
+        if each.source is AdditionSource.VPA:
+            doubts.append(f"VerticalPodAutoscaler {each.name} recommends what the newest pod has")
     additions += (Addition(AdditionSource.UNKNOWN, doubt) for doubt in doubts)
     return admission.pod(pod)[0], additions
 
@@ -195,7 +198,7 @@ def _as_reported(pod: Pod, workload: Owner, admission: Admission) -> tuple[Pod, 
     if item is None or not (reported := reported_amounts(item, since, examples.snapshot)):
         return pod, []
     then = Admission(examples.snapshot, admission.server)
-    refused, _ = _admitted(_from_template(item, item.template), workload, then)
+    refused, _ = _admitted(_from_template(item, item.template), workload, then, examples)
     more = beyond(refused, reported, Accounting.of(admission.server))
     if not (more and pod.spec.containers):
         return pod, []

@@ -1,7 +1,7 @@
 """The parts of a pod's requests, what has raised them, and the fragmentation of free resources."""
 
 import enum
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
@@ -11,7 +11,7 @@ from kschedx.api.published import published
 from kschedx.api.quantity import CPU, amount, show
 from kschedx.api.record import Record
 from kschedx.api.vertical_autoscaler import VpaUpdates
-from kschedx.api.words import as_sentence
+from kschedx.api.words import as_sentence, few_names
 from kschedx.cluster.accounting import supported_at_pod_level
 from kschedx.cluster.mutations.addition import additions_of, without_additions
 from kschedx.cluster.ownership import controllers
@@ -249,6 +249,16 @@ class RequestOrigin(Record):
             f"{self.actor} {verb} the {unit.resource} request of container "
             f"{self.container}{before} to {after}"
         )
+
+
+def tell_origins(origins: Sequence[RequestOrigin], unit: Unit) -> str:
+    """Return a sentence on what raised a request the most. Injected containers count together."""
+    largest = max(origins, key=lambda origin: origin.added)
+    injected = [origin for origin in origins if origin.source is Source.INJECTED_CONTAINER]
+    if largest not in injected or not injected[1:]:
+        return largest.sentence(unit)
+    names, total = [each.name for each in injected], sum(each.after for each in injected)
+    return f"Containers {few_names(names)} were injected, and add {unit.amount(total)}."
 
 
 def request_origin(pod: Pod, resource: str, snapshot: Snapshot) -> RequestOrigin | None:

@@ -168,6 +168,7 @@ class CapRequest(Edit):
 
     code: ClassVar[str] = "cap-request"
     cost: ClassVar[Cost] = Cost.POD_CHANGED
+    namespace: str
     autoscaler: str
     container: str
     resource: str
@@ -176,11 +177,11 @@ class CapRequest(Edit):
     after: int
 
     @classmethod
-    def of(cls, autoscaler: str, lower: LowerRequest) -> CapRequest:
+    def of(cls, namespace: str, autoscaler: str, lower: LowerRequest) -> CapRequest:
         """Create an edit that caps the autoscaler at the request of `lower`, rounded down."""
         unit = _ROUND_CAPS.get(lower.resource, 1)
         after = lower.after - lower.after % unit or lower.after
-        return cls(autoscaler, lower.container, lower.resource, lower.before, after)
+        return cls(namespace, autoscaler, lower.container, lower.resource, lower.before, after)
 
     @property
     def message(self) -> str:
@@ -191,7 +192,7 @@ class CapRequest(Edit):
 
     def describe(self, words: Wording) -> str:
         _, after = words.amounts(self.resource, self.before, self.after)
-        item = self._stored(words.pod, words.cluster)
+        item = self.stored_in(words.cluster)
         least = item.policy_for(self.container).min_allowed.get(self.resource, 0) if item else 0
         fields = (
             "minAllowed and maxAllowed"
@@ -210,18 +211,21 @@ class CapRequest(Edit):
 
     def apply(self, pod: Pod, cluster: ClusterView) -> tuple[Pod, ClusterView]:
         lower = LowerRequest(self.container, self.resource, self.before, self.after)
-        item = self._stored(pod, cluster)
-        return lower.apply(pod, cluster.with_objects([self._capped(item)]) if item else cluster)
+        return lower.apply(pod, self.apply_to_cluster(cluster))
 
-    def _stored(self, pod: Pod, cluster: ClusterView) -> VerticalPodAutoscaler | None:
-        return cluster.snapshot.get(VerticalPodAutoscaler, f"{pod.namespace}/{self.autoscaler}")
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        item = self.stored_in(cluster)
+        return cluster.with_objects([self._capped(item)]) if item else cluster
+
+    def stored_in(self, cluster: ClusterView) -> VerticalPodAutoscaler | None:
+        return cluster.snapshot.get(VerticalPodAutoscaler, f"{self.namespace}/{self.autoscaler}")
 
     def _capped(self, item: VerticalPodAutoscaler) -> VerticalPodAutoscaler:
         return item.with_maximum(self.container, self.resource, exact(self.resource, self.after))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
         target = ObjectIdentity(VerticalPodAutoscaler.kind_name, pod.namespace, self.autoscaler)
-        if (item := self._stored(pod, cluster)) is None:
+        if (item := self.stored_in(cluster)) is None:
             return Step(self.code, self.message, target)  # its other policies are unknown
         step = self.patch_step(target, json_patch(item, self._capped(item)))
         if pod.metadata.controller is None:

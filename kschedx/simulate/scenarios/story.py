@@ -73,28 +73,32 @@ class PendingCause(Record):
     main_clause: str
     names_node_cause: bool
     """Whether `text` says why the nodes reject the pod, provided that all do for one cause."""
+    additions: str
+    """The sentences on what admission adds to the pod, as far as `text` does not say that."""
 
 
 def cause_of(evidence: Evidence) -> PendingCause:
     """Return why a simulated pod has no node."""
     from kschedx.explain.diagnoses.capacity.full import NodesFull
     from kschedx.explain.diagnoses.capacity.lacks_room import lacking_nodes
+    from kschedx.explain.diagnoses.capacity.large_request import RequestRaised
     from kschedx.explain.diagnoses.table import diagnose
 
     diagnosis = diagnose(evidence)
     text, main = diagnosis.reason(evidence), diagnosis.main_clause(evidence)
     if type(diagnosis) is NodesFull:
         text, main = lacking_nodes(evidence), lacking_nodes(evidence, with_others=False)
-    return PendingCause(text, main, diagnosis.names_node_cause(evidence))
+    additions = tell_additions(evidence, with_amount=not isinstance(diagnosis, RequestRaised))
+    return PendingCause(text, main, diagnosis.names_node_cause(evidence), additions)
 
 
-def tell_additions(evidence: Evidence) -> str:
+def tell_additions(evidence: Evidence, *, with_amount: bool = True) -> str:
     """Return sentences on what admission adds to a Pending pod, if that keeps it off a node."""
     if not additions_of(evidence.pod):
         return ""
     from kschedx.explain.diagnoses.foreign_rules import tell_added_rules
 
-    short = evidence.shortage.resources if evidence.shortage else ()
+    short = evidence.shortage.resources if evidence.shortage and with_amount else ()
     amounts = filter(None, (tell_amount(evidence.attempt.pod, resource) for resource in short))
     return join_additions(next(tell_added_rules(evidence), ""), next(amounts, ""))
 

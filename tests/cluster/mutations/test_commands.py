@@ -90,6 +90,64 @@ def test_quota_refuses_a_sidecar_without_requests(answer):
 
     assert code == 1
     assert "Container daprd is injected." in text
+    assert "with pod annotations such as dapr.io/sidecar-cpu-request" in text
+
+
+@pytest.mark.parametrize(("name", "code"), [("istio-init", 1), ("istio-validation", 0)])
+def test_pod_security_refuses_the_init_container_of_a_mesh_without_cni(answer, name, code):
+    labels = {"istio-injection": "enabled", "pod-security.kubernetes.io/enforce": "baseline"}
+    meshed = running(template(), PROXY | {"initContainers": [container(name, "10m")]})
+    new = [deployment(template(cpu="500m"))]
+
+    found, text = answer([namespace(labels), node("n1"), *meshed], "check new.json", new)
+
+    assert (found, "istio-init needs the capability NET_ADMIN" in text) == (code, bool(code))
+
+
+def test_table_alone_does_not_show_that_pod_security_refuses_a_mesh(answer):
+    labels = {"istio-injection": "enabled", "pod-security.kubernetes.io/enforce": "baseline"}
+    objects = [namespace(labels), webhook("a.istio.io"), node("n1")]
+
+    assert answer(objects, "check new.json", [deployment(template())])[0] == 0
+
+
+def test_two_sidecars_of_a_pending_pod_are_named_together(answer):
+    sidecars = [container("istio-proxy", "100m"), container("vault-agent", "250m")]
+    objects = running(template(cpu="5"), {"sidecars": sidecars, "nodeName": ""})
+    objects[2]["status"] = {"phase": "Pending"}
+
+    _, text = answer([node("n1"), *objects], "why deploy/web -n shop")
+
+    assert "Containers istio-proxy and vault-agent were injected, and add 350m cpu." in text
+
+
+def test_rollout_that_an_autoscaler_blocks_is_offered_a_cap(answer):
+    objects = [node("n1"), vpa("5"), *running(template(), {})]
+
+    code, text = answer(objects, "simulate-upgrade deploy/web -n shop")
+
+    assert (code, text.count("VerticalPodAutoscaler web raises")) == (1, 1)
+    assert "instead of" not in text
+    assert "Cap the cpu of container app at" in text
+
+
+def test_recommendation_that_was_not_read_is_an_assumption(answer):
+    updates = {"vpaUpdates": "Pod resources updated by web: container 0: cpu request"}
+    raised = {"containers": [container("app", "1500m")], "annotations": updates}
+
+    _, text = answer(
+        [node("n1"), *running(template(), raised)], "simulate-upgrade deploy/web -n shop"
+    )
+
+    assert "assumes that VerticalPodAutoscaler web recommends what the newest pod has" in text
+
+
+def test_quota_in_the_manifests_is_raised_without_a_cluster(answer):
+    quota = stored("ResourceQuota", "team", spec={"hard": {"requests.cpu": "1"}})
+
+    _, text = answer([], "check new.json --no-cluster", [quota, deployment(template(), 2)])
+
+    assert "1. Raise requests.cpu to 2 in ResourceQuota team." in text
 
 
 def test_new_node_has_the_real_pod_of_a_daemon_set(answer):
@@ -119,7 +177,7 @@ def test_autoscaler_in_the_manifests_keeps_its_recommendation(answer):
     code, text = answer(objects, "check new.json", new)
 
     assert code == 1
-    assert "because of VerticalPodAutoscaler web" in text
+    assert "VerticalPodAutoscaler web raises its cpu request to 8," in text
 
 
 def test_unchanged_workload_is_checked_with_its_changed_autoscaler(answer):
@@ -129,7 +187,7 @@ def test_unchanged_workload_is_checked_with_its_changed_autoscaler(answer):
     code, text = answer(objects, "check new.json", new)
 
     assert code == 1
-    assert "is 8 instead of 1, because of VerticalPodAutoscaler web" in text
+    assert "VerticalPodAutoscaler web raises its cpu request to 8," in text
 
 
 @pytest.mark.parametrize(("policy", "code"), [({}, 1), ({"maxAllowed": {"cpu": "1"}}, 0)])

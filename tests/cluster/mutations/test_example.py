@@ -199,6 +199,15 @@ def test_amount_in_a_refusal_counts_for_a_workload_without_pods():
     assert cpu_of(next_pod(deployment(template(cpu="2")), [item, replica_set])) == {"app": "2300m"}
 
 
+def test_sidecar_in_a_refusal_counts_once():
+    objects = running(template(), PROXY)
+    message = "exceeded quota: q, requested: requests.cpu=1500m, used: requests.cpu=0, limited: x"
+    failure = {"type": "ReplicaFailure", "status": "True", "message": message}
+    objects[1]["status"] = {"conditions": [failure]}
+
+    assert cpu_of(next_pod(objects[0], objects)) == {"app": "1", "proxy": "500m"}
+
+
 def test_replacement_of_an_old_pod_gets_the_sidecar_of_the_newest():
     snapshot = read(running(template(), {}, PROXY | {"at": 9}))
 

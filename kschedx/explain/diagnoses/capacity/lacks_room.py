@@ -24,8 +24,9 @@ from kschedx.explain.resources.requests import (
     PartKind,
     RequestPart,
     limit_as_request,
-    request_origin,
+    request_origins,
     resource_request,
+    tell_origins,
 )
 from kschedx.explain.resources.room import is_resized
 from kschedx.explain.resources.shortage import Shortage
@@ -136,7 +137,7 @@ def tell_request(resource: str, evidence: Evidence) -> Iterator[str]:
         return
     pod, unit = evidence.pod, evidence.unit(resource)
     request = resource_request(evidence.attempt.pod, resource)
-    origin = request_origin(pod, resource, evidence.snapshot)
+    origins = request_origins(pod, resource, evidence.snapshot)
     parts = sorted(request.parts, key=lambda part: -part.amount)
     if parts and parts[0].kind is PartKind.POD_LEVEL:
         instead = f", instead of its containers' {unit.number(request.containers)}"
@@ -146,8 +147,8 @@ def tell_request(resource: str, evidence: Evidence) -> Iterator[str]:
         )
     elif added := tell_amount(evidence.attempt.pod, resource):
         yield added
-    elif origin is not None and not request.init_container:
-        yield origin.sentence(unit)
+    elif origins and not request.init_container:
+        yield tell_origins(origins, unit)
     elif len(parts) > 1:
         named = [_describe_part(part, unit) for part in parts]
         if len(named) > MAX_NAMES_LISTED:

@@ -15,7 +15,7 @@ from kschedx.cluster.ownership import (
     rollable_owner,
 )
 from kschedx.cluster.pod_view import PodView
-from kschedx.ecosystem.injectors import request_annotation
+from kschedx.ecosystem.injectors import amount_annotation
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.capacity.lacks_room import (
     KUBELET_RESOURCES,
@@ -397,7 +397,7 @@ class RequestRaised(LacksRoom):
             yield ManualStep(action, (note,), approach=Approach.CORRECT)
         if self.source != Source.INJECTED_CONTAINER:
             return
-        if annotation := request_annotation(self.name, self.resource):
+        if annotation := amount_annotation(self.name, self.resource):
             action = f"Lower the request of {self.name} with the pod annotation {annotation}"
             yield ManualStep(action, in_template=True, approach=Approach.CORRECT)
         else:

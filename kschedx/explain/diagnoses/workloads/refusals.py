@@ -4,11 +4,17 @@ from collections.abc import Iterable, Iterator
 from typing import ClassVar, Self
 
 from kschedx.api.core import Namespace
+from kschedx.api.quantity import CPU
 from kschedx.api.words import as_sentence, few_names, format_count
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.events import Reported
 from kschedx.cluster.names import object_name
-from kschedx.cluster.pod_creation import CreationRefusal, SecurityRefusal
+from kschedx.cluster.pod_creation import (
+    CreationRefusal,
+    NotCreated,
+    ResourceRefusal,
+    SecurityRefusal,
+)
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.reported_refusals import (
     KINDS,
@@ -20,6 +26,7 @@ from kschedx.cluster.reported_refusals import (
 from kschedx.cluster.statements import Origin, Sentence
 from kschedx.cluster.workload import ENDED, NO_REPLICA_SET, finalized_objects
 from kschedx.ecosystem.event_phrases import Meaning
+from kschedx.ecosystem.injectors import INJECTOR_OF, REQUESTS, amount_annotation
 from kschedx.explain.diagnoses.scheduler.usual_steps import save_step
 from kschedx.explain.diagnoses.workloads.states import WorkloadDiagnosis, cause_of, subject_of
 from kschedx.explain.evidence import Evidence
@@ -40,6 +47,22 @@ def _recorded(evidence: Evidence) -> Reported | None:
 def _demands(evidence: Evidence) -> bool:
     recorded = _recorded(evidence)
     return recorded is not None and demands_amounts(recorded)
+
+
+def _for_injected(refusal: NotCreated | None) -> str:
+    """Return the advice if an injected container is at fault; else empty."""
+    if not (isinstance(refusal, CreationRefusal) and (name := refusal.injected)):
+        return ""
+    if isinstance(refusal, SecurityRefusal):
+        return f"Install the CNI plugin of {INJECTOR_OF[name].product}, so that pods need no {name}"
+    side, resource = REQUESTS, CPU
+    if isinstance(refusal, ResourceRefusal):
+        side, resource = refusal.side, refusal.resource
+    elif isinstance(refusal, QuotaRefusal):
+        side, _, resource = refusal.resource.rpartition(".")
+    if annotation := amount_annotation(name, resource, side or REQUESTS):
+        return f"Set the resources of {name} with pod annotations such as {annotation}"
+    return f"Set the resources of {name} in the webhook that injects it"
 
 
 class Refused(WorkloadDiagnosis):
@@ -116,7 +139,8 @@ class Refused(WorkloadDiagnosis):
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         confirm = kubectl("describe", self.kind.noun.lower(), "-n", evidence.pod.namespace)
         is_listed = self.kind.noun in ("LimitRange", "ResourceQuota")
-        yield ManualStep(self._fill(self.remedy, evidence), confirm=confirm if is_listed else "")
+        action = _for_injected(cause_of(evidence, self.code)) or self._fill(self.remedy, evidence)
+        yield ManualStep(action, confirm=confirm if is_listed else "")
 
 
 class NamespaceTerminating(Refused):
@@ -269,7 +293,8 @@ class PodSecurityViolated(Refused):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         namespace, selector = evidence.pod.namespace, "--field-selector=reason=FailedCreate"
-        action = "Change what it objects to in the pod template"
+        action = _for_injected(cause_of(evidence, self.code))
+        action = action or "Change what it objects to in the pod template"
         confirm = kubectl("get", "events", "-n", namespace, selector) if _recorded(evidence) else ""
         yield ManualStep(action, confirm=confirm)
         yield ManualStep(
@@ -319,7 +344,8 @@ class QuotaExceeded(Refused):
         is_omission = (
             not replayed.need if isinstance(replayed, QuotaRefusal) else _demands(evidence)
         )
-        yield ManualStep(action, confirm=step.confirm) if is_omission else step
+        is_own = is_omission and not _for_injected(replayed)
+        yield ManualStep(action, confirm=step.confirm) if is_own else step
 
 
 class RefusalNotRead(WorkloadDiagnosis):

@@ -303,7 +303,7 @@ class RolloutTeller:
             why = f"{stays} although it fits a node, because nothing makes the scheduler retry it."
             return Story(f"{name} is not scheduled", (why, self._wait()))
         found = story.cause_of(evidence)
-        cause, main, added = found.text, found.main_clause, story.tell_additions(evidence)
+        cause, main, added = found.text, found.main_clause, found.additions
         if not story.fits_headline(cause):
             short = main if story.fits_headline(main) else f"no node can take {name}"
             return Story(

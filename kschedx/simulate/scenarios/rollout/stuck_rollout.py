@@ -21,6 +21,7 @@ from kschedx.fixes.edits.edit import Edit, Edits, PodEdit
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.priority import RaisePriority
+from kschedx.fixes.edits.resources import CapRequest
 from kschedx.fixes.edits.workloads import HoldNewPods
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.pods import Hints, fixes_for_pod
@@ -194,6 +195,8 @@ def fixes_of_pending_pod(stuck: StuckRollout, *, only_corrections: bool) -> Sequ
     scheduler = stuck.worst.rollout.control_plane.scheduler_for(evidence.pod)
 
     def is_usable(edit: Edit) -> bool:
+        if isinstance(edit, CapRequest):
+            return edit.stored_in(stuck.cluster) is not None
         of_node = isinstance(edit, NodeEdit) and edit.node in nodes
         return of_node or (isinstance(edit, PodEdit) and not isinstance(edit, RaisePriority))
 
