@@ -10,6 +10,7 @@ start in any of them.
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
+from contextlib import suppress
 from itertools import chain
 from typing import Final
 
@@ -29,6 +30,7 @@ from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
+from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.forecasts.scale_up import (
@@ -187,6 +189,8 @@ class NodeGroupAnswers:
         self._reports = status is not None
         self._stopped = status is not None and status.cluster_wide.health.status == "Unhealthy"
         self._groups = node_groups(cluster)
+        self._with_copy: dict[str, ClusterView] = {}
+        """The cluster with one more node, by the name of the node that is copied."""
 
     def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
         base = ScaleUp(CLUSTER_AUTOSCALER, "node group")
@@ -376,7 +380,17 @@ class NodeGroupAnswers:
     def _rejection(self, like: NodeView, pod: Pod) -> str:
         """Return why a new copy of the node `like` would reject the pod; empty if the pod fits."""
         edit = AddNode.of(like)
-        return rejection(pod, edit.name, edit.apply_to_cluster(self._cluster), self._scheduler)
+        node = next(edit.objects(edit.names, self._cluster))
+        assert isinstance(node, Node)
+        # Most groups are for other pods, which shows without the new node's first pods.
+        with suppress(CycleError):
+            rules = self._scheduler.rules(self._cluster.view(pod), self._cluster)
+            first = rules.verdicts_on(NodeView(node))[:1]
+            if first and isinstance(first[0].causes[0], UntoleratedTaint | NodeAffinityMismatch):
+                return causes_of(first)[0].message
+        if like.name not in self._with_copy:
+            self._with_copy[like.name] = edit.apply_to_cluster(self._cluster)
+        return rejection(pod, edit.name, self._with_copy[like.name], self._scheduler)
 
 
 def _new_node(like: NodeView, name: str, group: NodeGroup) -> Node:

@@ -86,7 +86,9 @@ def quota_refusals(
         if not _covers(quota, pod.pod):
             continue
         reported = by_status and bool(quota.status.hard)
-        covered = [] if reported else [other for other in existing if _covers(quota, other.pod)]
+        covered = [] if reported else existing
+        if quota.spec.scopes or quota.spec.scope_selector is not None:
+            covered = [other for other in covered if _covers(quota, other.pod)]
         required = [name for name in sorted(quota.spec.hard) if _lacking(name, pod)]
         if required:
             names = join_names([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
@@ -97,7 +99,7 @@ def quota_refusals(
             if reported:
                 used = amount(_strip_quota_prefix(resource), quota.status.used.get(resource, 0))
             else:
-                used = sum(quota_use(other, resource) for other in covered)
+                used = _total_use(covered, resource)
             need = quota_use(pod, resource)
             for refusal in quota_exceeded(quota, resource, used, need, "the next pod"):
                 yield replace(refusal, addition=tell_amount(pod, resource))
@@ -213,11 +215,17 @@ def _strip_quota_prefix(resource: str) -> str:
 
 def quota_use(pod: PodView, resource: str) -> int:
     """Return how much the pod uses of a quota's resource, such as "limits.cpu"."""
+    return _total_use((pod,), resource)
+
+
+def _total_use(pods: Sequence[PodView], resource: str) -> int:
     if resource in (PODS, "count/pods"):
-        return 1
+        return len(pods)
     if resource.startswith("limits."):
-        return pod.limits.get(resource.removeprefix("limits."), 0)
-    return pod.requests.get(resource.removeprefix("requests."), 0)
+        name = resource.removeprefix("limits.")
+        return sum([pod.limits.get(name, 0) for pod in pods])
+    name = resource.removeprefix("requests.")
+    return sum([pod.requests.get(name, 0) for pod in pods])
 
 
 def _lacking(resource: str, pod: PodView) -> list[str]:
@@ -238,8 +246,6 @@ def _lacking(resource: str, pod: PodView) -> list[str]:
 
 
 def _covers(quota: ResourceQuota, pod: Pod) -> bool:
-    if not quota.spec.scopes and quota.spec.scope_selector is None:
-        return True
     scopes = [ScopedResourceSelectorRequirement(scope, "Exists") for scope in quota.spec.scopes]
     if quota.spec.scope_selector is not None:
         scopes += quota.spec.scope_selector.match_expressions

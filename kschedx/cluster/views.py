@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from functools import lru_cache
 from itertools import chain
 from operator import is_
 from typing import Any, Final, TypeVar
@@ -13,7 +14,7 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property
-from kschedx.api.selectors import Selector
+from kschedx.api.selectors import Selector, shared
 from kschedx.api.work import Units, charge
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms, required_anti_terms
@@ -27,6 +28,9 @@ from kschedx.snapshot.snapshot import Snapshot
 
 K = TypeVar("K", bound=Hashable)
 T = TypeVar("T")
+
+_MAX_CACHED_RESULTS: Final = 256
+"""How many results about the pods of a namespace are kept. Each holds on to these pods."""
 
 
 class ClusterView:
@@ -131,11 +135,18 @@ class ClusterView:
 
         Views that are made from this one by changing other pods share the result.
         """
-        pods = self._by_namespace.get(namespace)
-        known: tuple[object, T] | None = self._node_cache.get((compute, namespace, key))
-        if known is None or known[0] is not pods:
-            known = self._node_cache[compute, namespace, key] = pods, compute(self, namespace, key)
-        return known[1]
+        pods, last = self._by_namespace.get(namespace), self._last_result((compute, namespace, key))
+        if not last or last[0] is not pods:
+            last[:] = pods, compute(self, namespace, key)
+        result: T = last[1]
+        return result
+
+    def _last_result(self, key: Hashable) -> list[Any]:
+        """Return the place for a result and the pods that it is from. Related views share it."""
+        if _new_places not in self._node_cache:
+            self._node_cache[_new_places] = _new_places()
+        place: list[Any] = self._node_cache[_new_places](key)
+        return place
 
     def cached_for_pods(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
         """Return `compute(self, key)`, which may read anything. Only this view has the result."""
@@ -191,17 +202,32 @@ class ClusterView:
     def pods_in_namespace(self, namespace: str) -> Mapping[str, Sequence[PodView]]:
         return self._by_namespace.get(namespace, {})
 
-    def select(self, namespace: str, selector: Selector) -> dict[str, list[PodView]]:
-        """Return the bound pods of this namespace that match the selector, by node name."""
-        charge(Units.NODE_OR_POD_PASSED * len(self.pods_in_namespace(namespace)))
+    def select(self, namespace: str, selector: Selector) -> Mapping[str, Sequence[PodView]]:
+        """Return the bound pods of this namespace that match the selector, by node name.
+
+        Only the nodes whose pods have changed since the last such call are searched again.
+        """
+        last = self._last_result((namespace, shared(selector)))
+        by_node = self.pods_in_namespace(namespace)
+        before: Mapping[str, Sequence[PodView]] = last[0] if last else {}
+        known: Mapping[str, Sequence[PodView]] = last[1] if last else {}
         nodes, exact = self.nodes, frozenset(selector.exact)
-        return {
+
+        def search(name: str, pods: Sequence[PodView]) -> Sequence[PodView]:
+            if len(pods) > 1 and not exact <= nodes[name].pod_labels:
+                return ()  # as on most nodes
+            return [pod for pod in pods if selector.matches(pod.labels)]
+
+        if before is by_node:
+            return known
+        charge(Units.NODE_OR_POD_PASSED * len(by_node))
+        selected = {
             name: found
-            for name, pods in self.pods_in_namespace(namespace).items()
-            # Most nodes have no pod with these labels.
-            if len(pods) == 1 or exact <= nodes[name].pod_labels
-            if (found := [pod for pod in pods if selector.matches(pod.labels)])
+            for name, pods in by_node.items()
+            if (found := known.get(name) if before.get(name) is pods else search(name, pods))
         }
+        last[:] = by_node, selected
+        return selected
 
     @property
     def namespaces_with_pods(self) -> Iterable[str]:
@@ -505,6 +531,10 @@ anti-affinity.
 """
 _NODE_CACHES: Final = (*_AFFINITY_CACHES, "_node_cache")
 """Names of the cached properties that stay valid as long as no node or pod on a node changes."""
+
+
+def _new_places() -> Callable[[Hashable], list[Any]]:
+    return lru_cache(_MAX_CACHED_RESULTS)(lambda key: [])
 
 
 def _changed_namespaces(before: Sequence[PodView], after: Sequence[PodView]) -> set[str]:

@@ -44,9 +44,13 @@ class _ReplicaSets:
         limits = item.limits
         self.max_pods = self.wanted + limits.max_surge
         self.min_available = self.wanted - limits.max_unavailable
+        self._all: list[ReplicaSet] | None = None
+        """The ReplicaSets, until one is written."""
 
     def all(self) -> list[ReplicaSet]:
-        return replica_sets_by_age(self.world, self.owner)
+        if self._all is None:
+            self._all = replica_sets_by_age(self.world, self.owner)
+        return self._all
 
     def new(self) -> ReplicaSet | None:
         """Return the ReplicaSet that has the Deployment's current pod template, or None.
@@ -56,7 +60,8 @@ class _ReplicaSets:
         the oldest is chosen. Upstream: FindNewReplicaSet.
         """
         wanted = without_hash(self.item.spec.template)
-        same = [r for r in self.all() if without_hash(r.spec.template) == wanted]
+        similar = (r for r in self.all() if r.spec.template.spec == wanted.spec)
+        same = [r for r in similar if without_hash(r.spec.template) == wanted]
         revision = self.item.metadata.annotations.get(REVISION)
         current = (r for r in same if r.metadata.annotations.get(REVISION) == revision)
         return next(current, same[0] if same else None)
@@ -82,6 +87,7 @@ class _ReplicaSets:
         annotations = {**replica_set.metadata.annotations, **self._sizes()}
         metadata = replace(replica_set.metadata, annotations=annotations)
         self.world.set_workload(replace(replica_set, metadata=metadata))
+        self._all = None
 
     def _sizes(self) -> dict[str, str]:
         return {DESIRED: str(self.wanted), MAXIMUM: str(self.max_pods)}
@@ -91,6 +97,7 @@ class _ReplicaSets:
         labels = {**template.metadata.labels, TEMPLATE_HASH_LABEL: template_hash(template)}
         template = replace(template, metadata=replace(template.metadata, labels=labels))
         create_replica_set(self.world, self.item, template, size, self._sizes())
+        self._all = None
 
 
 class DeploymentController(Controller[Deployment]):

@@ -11,6 +11,7 @@ from benchmarks.clusters import every_node
 from benchmarks.clusters.objects import write_list
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.selectors import from_labels
 from kschedx.cli.main import run
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -243,3 +244,18 @@ def test_pods_for_a_spread_are_counted_again_only_if_their_namespace_changes(mon
         scheduler.rules(at.view(asking("1", f"new-{number}", spec=spec)), at)
 
     assert len(counted) == 2
+
+
+def test_selected_pods_equal_those_of_a_fresh_view_after_changes() -> None:
+    selector = from_labels({"app": "a"})
+
+    def keys(view: ClusterView) -> dict[str, list[str]]:
+        found = view.select("default", selector)
+        return {name: [each.key for each in pods] for name, pods in found.items()}
+
+    random, at = Random(0), cluster(*(node(f"n{n}") for n in range(5)))
+    for step in range(200):
+        at = changed_once(random, at, f"other-{step}")
+        fresh = cluster().with_nodes(at.nodes.values())
+        assert keys(at) == keys(fresh), step
+    assert keys(at)

@@ -96,12 +96,8 @@ class SpreadConstraint(Record):
         """
         if self.selector.empty and not self.empty_counts_all:
             return {}
-        return cluster.cached_for_namespace(_count_selected, namespace, self.selector)
-
-
-def _count_selected(cluster: ClusterView, namespace: str, selector: Selector) -> dict[str, int]:
-    found = cluster.select(namespace, selector)
-    return {name: sum([not pod.terminating for pod in pods]) for name, pods in found.items()}
+        found = cluster.select(namespace, self.selector)
+        return {name: sum([not pod.terminating for pod in pods]) for name, pods in found.items()}
 
 
 def has_all_keys(node: NodeView, constraints: Iterable[SpreadConstraint]) -> bool:
