@@ -25,8 +25,9 @@ class Units:
     RULES_PREPARED: Final = 150
     POD_DECIDED: Final = 50
     CLUSTER_CHANGED: Final = 50
-    CONTROLLER_SYNCED: Final = 200
-    SIMULATION_STEP: Final = 100
+    CONTROLLER_SYNCED: Final = 100
+    POD_CREATED: Final = 200
+    SIMULATION_STEP: Final = 50
     POD_PROVISIONED: Final = 300
     POD_IN_SESSION: Final = 50
     """Volcano begins a session, which reads every pod."""
@@ -39,7 +40,7 @@ class Units:
 MAX_WORK: Final = 16_000_000
 MAX_WORK_PER_POD: Final = 5000
 """The work limit has this much more for each pod and node, so that it grows as reading does."""
-MAX_WORK_OF_DETAIL: Final = 1_000_000
+MAX_WORK_OF_DETAIL: Final = 1_250_000
 """The work after which the answer adds no more to one detail, such as its orders of events.
 
 It is not taken from the work limit, so that no verdict depends on the searches before it.

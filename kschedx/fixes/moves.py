@@ -28,7 +28,7 @@ from kschedx.fixes.fix import MoveOutcome
 from kschedx.fixes.movable import Movable, Price, work_seconds
 from kschedx.fixes.node_counts import fits_now, may_use
 from kschedx.fixes.placing import quick_attempt
-from kschedx.fixes.removals import Pods, Removals, fewest_removals
+from kschedx.fixes.removals import Pods, Removals, fewest_removals, most_placed, room_after_removals
 from kschedx.fixes.spare_room import SpareRoom
 
 MAX_MOVES: Final = 5
@@ -105,6 +105,7 @@ class MoveSearch:
         self._seen: set[object] = set()
         self._removals: dict[object, Removals | None] = {}
         self._fewest: dict[object, int] = {}
+        self._rooms: dict[object, Sequence[int]] = {}
 
     @cached_property
     def harmless(self) -> MovePlan:
@@ -188,6 +189,8 @@ class MoveSearch:
             yield state
         elif len(state.moves) < limit and state.key not in self._seen:
             self._seen.add(state.key)
+            if state.waiting[1:] and not self._may_place_all(state, limit - len(state.moves)):
+                return
             for freed in self._make_room(state.waiting[0], state, limit):
                 yield from self._place_all(freed, limit)
             if state.waiting[1:] and not state.moves:
@@ -258,6 +261,19 @@ class MoveSearch:
                 elif size + homeless <= left:
                     later.append((name, pods))
             yield from later
+
+    def _may_place_all(self, state: _State, left: int) -> bool:
+        """Return False if so few moves cannot free enough, wherever the moved pods go."""
+        open_to_any = frozenset[str]().union(*set(map(self._room.open_nodes, state.waiting)))
+        charge(Units.NODE_OR_POD_PASSED * len(open_to_any))
+        rooms = (self._room_on(state.cluster.nodes[name]) for name in open_to_any)
+        return most_placed(rooms, left) >= len(state.waiting)
+
+    def _room_on(self, node: NodeView) -> Sequence[int]:
+        if (key := (node.name, node.pods, self._max_price)) not in self._rooms:
+            removable = list(filter(self._is_allowed, node.pods))
+            self._rooms[key] = room_after_removals(self.waiting, node, removable, self._max_moves)
+        return self._rooms[key]
 
     def _fewest_removals(self, pod: PodView, node: NodeView) -> int:
         if (key := (pod.key, node.name, node.pods)) not in self._fewest:

@@ -111,7 +111,7 @@ def fixes_for_pod(
 def deletion_that_helps(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Fix | None:
     """Return the smallest deletion of lower-priority pods that gets the pod a node, or None."""
     problem = _PodProblem(attempt, cluster, scheduler, (), Hints())
-    is_enough = detail_limit(1 / 20)  # this runs for every pod of an overview
+    is_enough = detail_limit(1 / 25)  # this runs for every pod of an overview
     for edits in islice(deletion_candidates(attempt, cluster), _MAX_DELETION_TRIALS):
         if (fix := problem.schedule(edits)) or is_enough():
             return fix

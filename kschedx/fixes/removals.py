@@ -1,6 +1,7 @@
 """The smallest sets of a node's pods without which a waiting pod fits there."""
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kschedx.api.quantity import PODS
 from kschedx.api.record import Record, cached_property
@@ -30,6 +31,34 @@ def fewest_removals(pod: PodView, node: NodeView) -> int:
             lacking, count = lacking - amount, count + (lacking > 0)
         counts.append(count if lacking <= 0 else len(node.pods) + 1)
     return max(counts)
+
+
+def room_after_removals(
+    pods: Sequence[PodView], node: NodeView, removable: Sequence[PodView], most: int
+) -> tuple[int, ...]:
+    """Return how many of these pods fit the node at best, after 0 to `most` removals."""
+    charge(Units.NODE_OR_POD_PASSED * len(node.pods))
+    counts = [len(pods)] * (most + 1)
+    for name in (PODS, *pods[0].requests):
+        if need := min(_amount(pod, name) for pod in pods):
+            free = node.allocatable.get(name, 0) - sum(_amount(pod, name) for pod in node.pods)
+            freed = sorted((_amount(pod, name) for pod in removable), reverse=True)
+            fitting = (max(free + sum(freed[:count]), 0) // need for count in range(most + 1))
+            counts = list(map(min, counts, fitting))
+    return tuple(counts)
+
+
+def most_placed(rooms: Iterable[Sequence[int]], removals: int) -> int:
+    """Return how many pods fit at best, if nodes with `room_after_removals` share the removals."""
+    best = [0] * (removals + 1)
+    for room, nodes in Counter(rooms).items():
+        best = [count + room[0] * nodes for count in best]
+        for _ in range(min(nodes, removals)):
+            best = [
+                max(best[used - here] + room[here] - room[0] for here in range(used + 1))
+                for used in range(removals + 1)
+            ]
+    return best[removals]
 
 
 def _amount(pod: PodView, resource: str) -> int:

@@ -216,7 +216,7 @@ def explore(
     `max_runs`, or after much work, but then reports no failure without a try of the most favourable
     order. If `order` is "worst" or "best", only the least or the most favourable one is simulated.
     """
-    is_enough = detail_limit(2)
+    is_enough = detail_limit()
     first = Choices(last=order == "best")
     worst = best = simulate(first)
     if order != "both" or not first.options:

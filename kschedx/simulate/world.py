@@ -339,6 +339,7 @@ class World:
         """
         if pod.key in self.store.pods:
             return False
+        charge(Units.POD_CREATED)
         pod, device_claims = with_claims(pod, self.snapshot)
         view = self.views.of(pod)
         live = LivePod(view, owner, self.now)
