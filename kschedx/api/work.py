@@ -37,15 +37,15 @@ class Units:
     FIX_TRIED: Final = 1000
 
 
-MAX_WORK: Final = 16_000_000
-MAX_WORK_PER_POD: Final = 5000
+MAX_WORK: Final = 40_000_000
+MAX_WORK_PER_POD: Final = 3000
 """The work limit has this much more for each pod and node, so that it grows as reading does."""
 MAX_WORK_OF_DETAIL: Final = 1_250_000
 """The work after which the answer adds no more to one detail, such as its orders of events.
 
 It is not taken from the work limit, so that no verdict depends on the searches before it.
 """
-_FURTHER_FIXES: Final = 1 / 32
+_FURTHER_FIXES: Final = 1 / 64
 """The part of the work limit after which a search that has found fix 1 tries no more."""
 
 
@@ -65,8 +65,8 @@ class SearchKind(enum.StrEnum):
 
 _SHARES: Final = {
     SearchKind.MOVES: 1 / 40,
-    SearchKind.NODE_POOL_CHANGES: 1 / 8,
-    SearchKind.ROLLOUT_OF_FIX: 1 / 4,
+    SearchKind.NODE_POOL_CHANGES: 1 / 16,
+    SearchKind.ROLLOUT_OF_FIX: 1 / 8,
 }
 """The part of the work limit for all searches of a kind that could use up any limit."""
 

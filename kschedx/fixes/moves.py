@@ -104,6 +104,8 @@ class MoveSearch:
         self._was_cut_short = False
         self._seen: set[object] = set()
         self._removals: dict[object, Removals | None] = {}
+        self._known_sets: dict[object, list[Pods]] = {}
+        self._evictions: dict[object, _State | None] = {}
         self._fewest: dict[object, int] = {}
         self._rooms: dict[object, Sequence[int]] = {}
 
@@ -281,20 +283,28 @@ class MoveSearch:
         return self._fewest[key]
 
     def _sets(self, pod: PodView, state: _State, node: NodeView, size: int) -> list[Pods]:
+        """Return the sets of `size` pods that make room. Most moves leave them as they were."""
         stop_if_out_of_work()
-        key = pod.key, state.key, node.name, self._max_price
+        cluster = state.cluster
+        is_local = not cluster.cached_for_pods(self._reads_beyond_node, pod)
+        key = pod.key, node.name, node.pods, self._max_price, is_local or state.key
         if key not in self._removals:
             charge(Units.NODE_OR_POD_PASSED * len(node.pods))
-            rules = state.cluster.cached_for_pods(self._rules, pod)
+            rules = cluster.cached_for_pods(self._rules, pod)
             pods = (each for each in node.pods if self._is_allowed(each))
-            free = tuple(each for each in pods if not is_affinity_partner(pod, each, state.cluster))
+            free = tuple(each for each in pods if not is_affinity_partner(pod, each, cluster))
             self._removals[key] = Removals(rules, node, free) if rules and free else None
         if (removals := self._removals[key]) is None:
             return []
-        sets = list(islice(removals.of_size(size), _MAX_SETS_PER_NODE))
+        if (key, size) not in self._known_sets:
+            self._known_sets[key, size] = list(islice(removals.of_size(size), _MAX_SETS_PER_NODE))
+        sets = self._known_sets[key, size]
         self._was_cut_short |= len(sets) == _MAX_SETS_PER_NODE
         charge(Units.PODS_CHOSEN_TO_MOVE * size * len(sets))
         return sets
+
+    def _reads_beyond_node(self, cluster: ClusterView, pod: PodView) -> bool:
+        return self._scheduler.reads_beyond_node(pod, cluster)
 
     def _rules(self, cluster: ClusterView, pod: PodView) -> Rules | None:
         return self._scheduler.rules_if_tried(pod, cluster)
@@ -328,6 +338,11 @@ class MoveSearch:
 
     def _evict(self, pod: PodView, state: _State) -> _State | None:
         """Return the state once the pod's replacement has a node; None if it gets no other one."""
+        if (key := (pod.key, state.moves, state.cordoned, state.placed)) not in self._evictions:
+            self._evictions[key] = self._replace(pod, state)  # each deeper search asks again
+        return self._evictions[key]
+
+    def _replace(self, pod: PodView, state: _State) -> _State | None:
         node = pod.pod.spec.node_name
         if not self._room.has_place(pod, node, state.cluster):  # this saves most attempts
             return None

@@ -119,6 +119,16 @@ def test_search_that_a_sum_rules_out_is_not_begun(run, monkeypatch, items):
     assert first_moves(run, items) == ([], "none")
 
 
+def test_no_pod_is_tried_if_five_moves_cannot_free_enough_for_all(run, monkeypatch):
+    names = [f"n{number}" for number in range(12)]
+    items = [*map(node, names), *deployment("web", "2", *names), *deployment("big", "3", *[""] * 6)]
+    monkeypatch.delattr(moves.MoveSearch, "_make_room")
+
+    (explanation,) = json.loads(run(items, "why", "deploy/big", "-o", "json"))["explanations"]
+
+    assert explanation["fixes"]["moves"] == "none"
+
+
 def test_other_waiting_pod_is_named_if_there_is_no_room_for_both(run):
     screen = flat(run([*FRAGMENTED, pod("rival", "3")], "why", "waits"))
 
