@@ -106,15 +106,16 @@ def _check_next_rollout(
             return
     spec = target.template.spec
     details: tuple[str, ...] = ()
+    addition = ""
     has_claims = spec.resource_claims or any(map(_has_claim, spec.volumes))
     # The rollout of a custom kind may need more than one extra pod, as blue-green does.
     several = BY_TYPE[type(item)].custom
     many = several and item.surge_pods > 1
     extra, those = (_EXTRA_PODS, "Some of those") if many else (_EXTRA_POD, "That pod")
-    if target.change == CHANGED or has_claims or several:
+    if target.change == CHANGED or has_claims or several or gets_other_additions(applied, target):
         now = simulate(applied.after, *steps)
         obstacle = now.cause if now.outcome.finding and not now.needs_recovery else ""
-        details = (now.worst.reason,)
+        details, addition = (now.worst.reason,), now.addition
     else:  # the same answer without a simulation
         obstacle = _why_no_extra_pod(applied, target)
     if obstacle and (unknown_reason := _why_new_node_is_unknown(applied, target)):
@@ -127,6 +128,7 @@ def _check_next_rollout(
             notes = (
                 extra,
                 f"Without the other workloads, {'they' if many else 'that pod'} would run.",
+                *filter(None, [addition]),
             )
             yield NextRolloutProblem(target, RolloutOutcome.AT_RISK, obstacle, notes, details)
             return

@@ -45,7 +45,7 @@ class Story(Record):
     pending: str = ""
     """The words that name the Pending pod which `sentences` explain, for a drain; else empty."""
     addition: str = ""
-    """The one of `sentences` that says what admission adds to the new pod; usually empty."""
+    """What admission adds to the new pod, for a report that shows `cause` without `sentences`."""
 
 
 def fits_headline(cause: str) -> bool:

@@ -274,3 +274,13 @@ def test_switch_that_an_older_snapshot_lacks_starts_no_rollout(answer, tmp_path)
     _, text = answer(objects, "check new.json -o json -f saved.json", [deployment(written, 2)])
 
     assert [each["change"] for each in json.loads(text)["checked"]] == ["same"]
+
+
+def test_next_rollout_at_risk_names_the_autoscaler_that_the_manifests_turn_on(answer):
+    ours, others = running(template(), {}), running(template("other", "1500m"), {})
+    objects = [node("n1"), vpa("2", mode="Off"), *ours, *others]
+
+    _, text = answer(objects, "check new.json", [ours[0], vpa()])
+
+    assert "warning[rollout-at-risk]" in text
+    assert text.count("VerticalPodAutoscaler web") == 1

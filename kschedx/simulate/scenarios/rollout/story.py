@@ -306,9 +306,8 @@ class RolloutTeller:
         cause, main, added = found.text, found.main_clause, found.additions
         if not story.fits_headline(cause):
             short = main if story.fits_headline(main) else f"no node can take {name}"
-            return Story(
-                short, (f"{stays}: {cause}.", *filter(None, [added]), self._wait()), addition=added
-            )
+            told = (f"{stays}: {cause}.", *filter(None, [added]), self._wait())
+            return Story(short, told, addition=story.tell_additions(evidence))
         left = evidence.funnel.left
         if (
             len(left) == 1
