@@ -126,8 +126,9 @@ def read(
         require_nodes(what_if, sources)
     on_raw(what_if)
     removed = [base.get(Pod, key) for kind, key in without if kind is Pod]
-    snapshot, setup = _prepare(what_if, filter(None, removed), request)
-    setup = replace(setup, known_cluster=head_start.view_of(snapshot))
+    with progress_bar(sys.stderr, "applying defaults", quiet=display.quiet):
+        snapshot, setup = _prepare(what_if, filter(None, removed), request)
+        setup = replace(setup, known_cluster=head_start.view_of(snapshot))
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
     garbage_collection.resume_after_reading(snapshot)

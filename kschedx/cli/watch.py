@@ -18,6 +18,7 @@ from kschedx.cli.options import (
     parse_duration,
     with_groups,
 )
+from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import Events
 from kschedx.cli.rereading import Rereader
 
@@ -71,7 +72,7 @@ def watch(
     before = signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
         with MetricsServer(address, port, watcher.metrics) as server:
-            watcher.refresh()  # an error ends the command: nothing has ever worked
+            watcher.refresh(quiet=display.quiet)  # an error ends it: nothing has ever worked
             server.start()
             if not display.quiet:
                 source = f"watching {printable(cluster.name)}\n" if cluster.live else ""
@@ -96,14 +97,16 @@ class _Watcher:
         self._errors = 0
         self._problem = ""
 
-    def refresh(self) -> None:
+    def refresh(self, *, quiet: bool = True) -> None:
         from kschedx.answers.watch import watch as answer
         from kschedx.cli.processes import spread
         from kschedx.reports.watch import WatchReport
 
         if self._report is None or self._cluster.changed:
             now = datetime.now(UTC)  # noqa: TID251 - this layer may ask the clock
-            report = answer(*self._cluster.read(events=Events.ASKED), self._namespace, now, spread)
+            snapshot, setup = self._cluster.read(events=Events.ASKED)
+            with progress_bar(sys.stderr, "explaining", quiet=quiet):
+                report = answer(snapshot, setup, self._namespace, now, spread)
             for line in report.changes_since(self._report or WatchReport()):
                 print(f"{now:%Y-%m-%dT%H:%M:%SZ} {printable(line)}", flush=True)  # noqa: T201
             self._report = report

@@ -25,7 +25,9 @@ class SpareRoom:
         if pod.key not in self._open:
             home = Home(pod.pod, self._cluster)
             if home.access not in self._by_rules:
-                self._by_rules[home.access] = home.open_nodes
+                # Equal sets are one object, so that a look-up need not compare their names.
+                equal = (each for each in self._by_rules.values() if each == home.open_nodes)
+                self._by_rules[home.access] = next(equal, home.open_nodes)
             self._open[pod.key] = self._by_rules[home.access]
         return self._open[pod.key]
 
