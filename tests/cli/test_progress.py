@@ -3,6 +3,7 @@
 import io
 import threading
 import time
+from unittest import mock
 
 import pytest
 
@@ -64,7 +65,9 @@ def terminal_without_delay(monkeypatch: pytest.MonkeyPatch) -> Terminal:
         ("score prod/api-7 -f example:pending", "replaying"),
         ("verify -f example:pending", "verifying"),
         ("simulate-upgrade sts/db -f example:upgrade", "simulating"),
+        ("simulate-drain worker-1 -f example:pending", "simulating"),
         ("check example:upgrade -f example:pending", "checking"),
+        ("check example:upgrade -f example:pending", "applying defaults"),
         ("snapshot /dev/null -f example:pending", "saving"),
     ],
 )
@@ -77,6 +80,20 @@ def test_progress_bar_names_the_current_step(
 
     assert "reading files" in terminal.getvalue()
     assert doing in terminal.getvalue()
+
+
+def test_watch_shows_progress_only_for_its_first_answer(monkeypatch):
+    terminal = terminal_without_delay(monkeypatch)
+    watcher = mock.Mock(wraps=progress.progress_bar)
+    monkeypatch.setattr("kschedx.cli.watch.progress_bar", watcher)
+    monkeypatch.setattr("kschedx.cli.rereading.Rereader.changed", True)
+    clock = mock.Mock(wraps=time, **{"sleep.side_effect": [None, KeyboardInterrupt]})
+    monkeypatch.setattr("kschedx.cli.watch.time", clock)
+
+    assert run(["watch", "-f", "example:pending", "--port", "0"]) == 0
+
+    assert "explaining" in terminal.getvalue()
+    assert [call.kwargs["quiet"] for call in watcher.call_args_list] == [False, True]
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ from kschedx.fixes.edits.drains import (
     AddDrainOptions,
     SetOperatorField,
 )
-from kschedx.fixes.edits.edit import Edit, Step, Wording
+from kschedx.fixes.edits.edit import Edit, Edits, Step, Wording
 from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.harm import drain_harm, harm
@@ -141,6 +141,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
         """The workloads whose budgets stop the drain, unless they are meant to go down in turn."""
         self._working: list[frozenset[object]] = []
         self._runs: dict[tuple[Edit, ...], SimulatedMaintenance] = {}
+        self._rooms: dict[object, list[Edits]] = {}
 
     def trials(self) -> Iterator[DrainTrial]:
         for empty in self._empty_trials():
@@ -212,7 +213,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
 
         Returns the extended copy, or None if no remedy applies to that pod.
         """
-        remedies = Remedies(self.stuck, trial, simulated, first)
+        remedies = Remedies(self.stuck, trial, simulated, first, self._rooms)
         others = (other for other in self._remedies if other != Remedies.reorder_nodes)
         for remedy in dict.fromkeys((Remedies.add_needed_options, trial.preferred, *others)):
             allowed = (candidate for candidate in remedy(remedies) if candidate.is_allowed)

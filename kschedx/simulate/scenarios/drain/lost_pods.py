@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
+from functools import cache
 from itertools import islice
 from typing import Final
 
@@ -124,12 +125,14 @@ def room_for_drain(
     Other pods that were Pending already are scheduled first, so they need room too.
     """
     cluster = plan.cluster
-    runs = simulated.with_node_edits if plan is simulated.maintenance else {}
 
+    @cache
     def simulate(edits: Edits) -> Ending:
-        if edits and edits not in runs:
-            runs[edits] = with_node_edits(plan, edits).simulate(simulated.choices.repeat())
-        after = runs[edits] if edits else simulated
+        after = (
+            with_node_edits(plan, edits).simulate(simulated.choices.repeat())
+            if edits
+            else simulated
+        )
         pending = [live for live in wanted(after) if live.key not in after.world.not_checked]
         return Ending(not pending, lambda: evidence_of(after.world, pending[0]))
 

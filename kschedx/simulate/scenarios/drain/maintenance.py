@@ -178,11 +178,6 @@ class SimulatedMaintenance(Record, dict=True):
         return Anyway.of(self.world)
 
     @cached_property
-    def with_node_edits(self) -> dict[Hashable, SimulatedMaintenance]:
-        """The same drain with more room, by its edits. Many trials ask for the same."""
-        return {}
-
-    @cached_property
     def own_events(self) -> Sequence[SimulationEvent]:
         """The events that would not happen without the drain."""
         return self.anyway.leave_out(self.world.events)

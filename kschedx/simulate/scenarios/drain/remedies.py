@@ -126,6 +126,8 @@ class Remedies(Record):
     simulated: SimulatedMaintenance
     """The drain with the edits so far, which the pod blocks."""
     blocked: UnevictedPod
+    searched: dict[object, list[Edits]]
+    """The results of the searches for room so far. Most trials ask for the same."""
 
     @property
     def plan(self) -> Maintenance:
@@ -287,8 +289,10 @@ class Remedies(Record):
         awaited pods is also tried alone, as that may be all that was forgotten.
         """
         has_added = any(isinstance(edit, AddNode) for edit in self.trial.edits)
-        if self.blocked.why is not BlockReason.BUDGET or has_added:
-            return
+        if self.blocked.why is BlockReason.BUDGET and not has_added:
+            yield from self._with_room(Remedies._find_nodes)
+
+    def _find_nodes(self) -> list[Edits]:
         stuck, plan, options = self.simulated, self.plan, list[Edits]()
         if stuck.awaited:
             for_all = room_for_drain(
@@ -297,18 +301,23 @@ class Remedies(Record):
             alone = room_for_drain(stuck, plan, lambda run: run.awaited).find()
             adds = any(isinstance(edit, AddNode) for edit in alone)
             options = [for_all] if for_all and adds else [for_all, alone]
-        options = options if any(options) else [room_for_drain(stuck, plan).find()]
-        yield from map(self._with_cluster_edits, filter(None, options))
+        return options if any(options) else [room_for_drain(stuck, plan).find()]
 
     def move_pods(self) -> Iterator[DrainTrial]:
         """Move a few replicas between the other nodes, so that the evicted pods find room."""
         has_moved = any(isinstance(edit, MovePod) for edit in self.trial.edits)
         if self.blocked.why is BlockReason.BUDGET and not has_moved:
-            room = room_for_drain(
-                self.simulated, self.plan, lambda r: [*r.awaited, *r.left_pending]
-            )
-            if moves := room.find_moves(at_any_price=False):
-                yield self._with_cluster_edits(moves)
+            yield from self._with_room(Remedies._find_moves)
+
+    def _find_moves(self) -> list[Edits]:
+        room = room_for_drain(self.simulated, self.plan, lambda r: [*r.awaited, *r.left_pending])
+        return [room.find_moves(at_any_price=False)]
+
+    def _with_room(self, find: Callable[[Remedies], list[Edits]]) -> Iterator[DrainTrial]:
+        key = find, self.trial.edits, id(self.simulated)  # the search keeps all its simulations
+        if key not in self.searched:
+            self.searched[key] = find(self)
+        return map(self._with_cluster_edits, filter(None, self.searched[key]))
 
     def _with_cluster_edits(self, edits: Edits) -> DrainTrial:
         trial = self.trial
