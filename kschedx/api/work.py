@@ -146,6 +146,7 @@ class Allowance:
     """
 
     def __init__(self, kind: SearchKind) -> None:
+        stop_if_out_of_work()
         self._kind, self._outer = kind, _meter.allowance
         limit = self._outer._limit if self._outer else _meter.limit or WorkLimit()
         self._limit: WorkLimit = limit
@@ -160,11 +161,10 @@ class Allowance:
     def left(self) -> int:
         return self._end - _meter.done
 
-    def stop_if_late(self) -> None:
-        """Leave the block if the search, which has found fix 1, has had the work for the others."""
+    def end_if_late(self) -> None:
+        """Give up the rest if the search, which has found fix 1, has had the work for others."""
         if _meter.done - self._start > _FURTHER_FIXES * self._limit.total:
-            self._kind = SearchKind.FURTHER_FIXES
-            raise _OutOfWorkError
+            self._kind, self._end = SearchKind.FURTHER_FIXES, self._start
 
     def __enter__(self) -> Self:
         _meter.allowance = self

@@ -108,7 +108,7 @@ def search(problem: FixProblem[T], limits: SearchLimits, known: Sequence[Fix] = 
             if len(fixes) >= limits.max_fixes:
                 break
             if not known and any(map(problem.is_first, fixes)):
-                allowance.stop_if_late()
+                allowance.end_if_late()
     new = fixes[len(known) :]
     if limits.only_minimal:
         new, harmful = _minimal(new), _minimal(harmful)

@@ -18,17 +18,17 @@ class SpareRoom:
     def __init__(self, cluster: ClusterView) -> None:
         self._cluster = cluster
         self._open: dict[str, frozenset[str]] = {}
-        self._by_rules: dict[object, frozenset[str]] = {}
+        self._by_access: dict[int, frozenset[str]] = {}
 
     def open_nodes(self, pod: PodView) -> frozenset[str]:
         """Return the nodes that the pod's labels and tolerations allow."""
         if pod.key not in self._open:
+            # Equal sets are one object, so that no look-up compares their names.
             home = Home(pod.pod, self._cluster)
-            if home.access not in self._by_rules:
-                # Equal sets are one object, so that a look-up need not compare their names.
-                equal = (each for each in self._by_rules.values() if each == home.open_nodes)
-                self._by_rules[home.access] = next(equal, home.open_nodes)
-            self._open[pod.key] = self._by_rules[home.access]
+            if (access := id(home.access)) not in self._by_access:  # the cluster keeps it
+                equal = (each for each in self._by_access.values() if each == home.open_nodes)
+                self._by_access[access] = next(equal, home.open_nodes)
+            self._open[pod.key] = self._by_access[access]
         return self._open[pod.key]
 
     def has_place(self, pod: PodView, source: str, cluster: ClusterView) -> bool:

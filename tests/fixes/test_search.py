@@ -64,6 +64,12 @@ def test_fix_1_gets_more_work_than_the_others(monkeypatch):
     assert (edits(fixes.items), limit.cut_short) == ([(A,), (LABEL,)], {"further-fixes"})
 
 
+def test_search_that_ends_with_a_late_fix_1_is_not_cut_short(monkeypatch):
+    monkeypatch.setattr(work, "MAX_WORK", 10 * work.Units.FIX_TRIED)
+
+    assert not search(Table((LABEL,), (A,)), SearchLimits()).limit_hit
+
+
 def test_a_second_candidate_of_one_kind_is_not_replayed():
     problem = Table((A,), (B,), (LABEL,))
     search(problem, SearchLimits(max_per_kind=1))
