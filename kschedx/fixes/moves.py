@@ -274,7 +274,8 @@ class MoveSearch:
     def _room_on(self, node: NodeView) -> Sequence[int]:
         if (key := (node.name, node.pods, self._max_price)) not in self._rooms:
             removable = list(filter(self._is_allowed, node.pods))
-            self._rooms[key] = room_after_removals(self.waiting, node, removable, self._max_moves)
+            pods = [pod for pod in self.waiting if node.name in self._room.open_nodes(pod)]
+            self._rooms[key] = room_after_removals(pods, node, removable, self._max_moves)
         return self._rooms[key]
 
     def _fewest_removals(self, pod: PodView, node: NodeView) -> int:

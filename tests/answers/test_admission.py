@@ -180,16 +180,17 @@ def test_overview_lists_a_job_that_is_admitted_but_suspended():
     assert [row["code"] for row in json.loads(out)["overview"]] == ["admitted-but-suspended"]
 
 
-def test_search_in_a_very_large_cohort_is_shorter_and_says_so(monkeypatch):
+def test_search_at_the_work_limit_is_shorter_and_says_so(monkeypatch):
     words = question("02-quota-in-use")
     whole = admission(*words)["fixes"]
-    monkeypatch.setattr("kschedx.explain.kueue.fixes._MAX_REPLAYED", 1)
+    monkeypatch.setattr("kschedx.api.work.MAX_WORK", 1000)
+    monkeypatch.setattr("kschedx.api.work.MAX_WORK_PER_POD", 0)
 
     short = admission(*words)["fixes"]
 
     assert (whole["limitHit"], short["limitHit"]) == (False, True)
     assert short["replays"] < whole["replays"]
-    assert "The search stopped" in flat(ask(*words, "--details").out)
+    assert "The work limit stopped the search for" in flat(ask(*words).out)
 
 
 def test_every_gap_of_the_replay_has_a_sentence():

@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from benchmarks.clusters import every_node
 from kschedx.fixes import moves
 from tests.case_files import OPTIMA
 from tests.form import flat, form_faults
@@ -127,6 +128,15 @@ def test_no_pod_is_tried_if_five_moves_cannot_free_enough_for_all(run, monkeypat
     (explanation,) = json.loads(run(items, "why", "deploy/big", "-o", "json"))["explanations"]
 
     assert explanation["fixes"]["moves"] == "none"
+
+
+def test_pods_of_a_daemon_set_get_one_move_on_each_of_their_nodes(run):
+    items = list(every_node.cluster(nodes=40, full=True))
+
+    screen = flat(run(items, "why", "agent-0", "--without", "pod/prod/urgent"))
+
+    assert "1. Move 4 pods off" in screen
+    assert "work limit" not in screen
 
 
 def test_other_waiting_pod_is_named_if_there_is_no_room_for_both(run):

@@ -371,6 +371,8 @@ class AdmissionFixSearch:
                     found += self._best([self._try(change)])
                 for propose in _ALTERNATIVES:
                     found += self._best(map(self._try, islice(propose(evidence), _MAX_TRIES)))
+                    if any(fix.complete for fix in found):
+                        allowance.end_if_late()
                 found += self._best(self._raises())
         partly = [fix for fix in found if not fix.complete and not _is_repair(fix.steps[0].code)]
         whole = sorted((fix for fix in found if fix not in partly), key=lambda f: not f.complete)
