@@ -95,6 +95,11 @@ _NEEDS_ONE_VALUE: Final = "for 'Gt', 'Lt' operators, exactly one value is requir
 _NEEDS_INTEGER: Final = "for 'Gt', 'Lt' operators, the value must be an integer"
 
 
+@lru_cache(maxsize=4096)  # each replay parses the same selectors
+def _is_valid(key: str, operator: str, values: tuple[str, ...]) -> bool:
+    return not _requirement_errors(key, operator, values)
+
+
 def _requirement_errors(
     key: str, operator: str, values: tuple[str, ...], minor: int = WORDING
 ) -> list[str]:
@@ -136,7 +141,7 @@ class Requirement:
 
     def __init__(self, key: str, operator: str, values: tuple[str, ...]) -> None:
         """Validate the requirement like labels.NewRequirement. Raises SelectorError."""
-        if _requirement_errors(key, operator, values):
+        if not _is_valid(key, operator, values):
             raise _RequirementError(key, operator, values)
         self.key = key
         self.operator = operator
@@ -240,7 +245,7 @@ def parse(selector: LabelSelector | None) -> Selector:
     if selector is None:
         return NOTHING
     for key, value in selector.match_labels.items():
-        if _requirement_errors(key, IN, (value,)):
+        if not _is_valid(key, IN, (value,)):
             raise _RequirementError(key, IN, (value,))
     return Selector(selector.match_labels, tuple(map(_expression, selector.match_expressions)))
 

@@ -148,6 +148,17 @@ class NodeView:
     def _without_lower(self) -> dict[int, tuple[NodeView, tuple[PodView, ...]]]:
         return {}
 
+    def _ports_after(
+        self, added: tuple[PodView, ...], gone: tuple[PodView, ...]
+    ) -> frozenset[HostPort]:
+        # As upstream's set of ports does: a port that two pods hold is free once either is gone.
+        ports = self.host_ports
+        for pod in gone:
+            ports = ports.difference(pod.host_ports) if pod.host_ports else ports
+        for pod in added:
+            ports = ports.union(pod.host_ports) if pod.host_ports else ports
+        return ports
+
     def _with_pods(
         self, pods: tuple[PodView, ...], added: tuple[PodView, ...], gone: tuple[PodView, ...]
     ) -> NodeView:
@@ -160,10 +171,8 @@ class NodeView:
         old, new = self.__dict__, view.__dict__
         if "allocatable" in old:
             new["allocatable"] = old["allocatable"]
-        # As upstream's set of ports does: a port that two pods hold is free once either is gone.
-        if any(pod.host_ports for pod in gone) or "host_ports" in old:
-            left = self.host_ports.difference(port for pod in gone for port in pod.host_ports)
-            new["host_ports"] = left.union(port for pod in added for port in pod.host_ports)
+        if "host_ports" in old or any(pod.host_ports for pod in gone):
+            new["host_ports"] = self._ports_after(added, gone)
         if "requested" in old:
             total = dict(old["requested"])
             for sign, changed in ((1, added), (-1, gone)):
