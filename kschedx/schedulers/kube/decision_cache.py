@@ -270,13 +270,7 @@ class DecisionCache(Decisions):
         spec = (shape.spec, _selecting(pod, cluster)) if keys else shape.spec
         try:
             if spec not in self._rejections:
-                filters = self._prepare(pod, cluster)
-                more = not _looks_at_each_node(filters)
-                named = any(p.reads(pod) is not Reads.SPEC for p in filters.profile.filter)
-                again = self._prepare if keys else None
-                self._rejections[spec] = (
-                    None if more or named else Rejections(filters, cluster, again)
-                )
+                self._rejections[spec] = self._new_rejections(pod, cluster, reads_pods=bool(keys))
             known, nodes = self._rejections[spec], self._state.nodes
             if known is not None:
                 changes = self._differences.between(known.nodes, nodes)
@@ -284,6 +278,21 @@ class DecisionCache(Decisions):
         except CycleError:
             known = self._rejections[spec] = None
         return known
+
+    def _new_rejections(
+        self, pod: PodView, cluster: ClusterView, *, reads_pods: bool
+    ) -> Rejections | None:
+        """Return the cache for a spec. Specs that differ in nothing that filters read share one."""
+        filters = self._prepare(pod, cluster)
+        is_named = any(p.reads(pod) is not Reads.SPEC for p in filters.profile.filter)
+        if is_named or not _looks_at_each_node(filters):
+            return None
+        if reads_pods:
+            return Rejections(filters, cluster, self._prepare)
+        key = filters.key(), pod.pod.spec.preemption_policy
+        if key not in self._rejections:
+            self._rejections[key] = Rejections(filters, cluster, None)
+        return self._rejections[key]
 
     def _rejections_beyond_node(
         self, pod: PodView, cluster: ClusterView, shape: _Shape

@@ -259,3 +259,14 @@ def test_selected_pods_equal_those_of_a_fresh_view_after_changes() -> None:
         fresh = cluster().with_nodes(at.nodes.values())
         assert keys(at) == keys(fresh), step
     assert keys(at)
+
+
+def test_pods_that_differ_only_in_their_preemption_policy_do_not_share_a_decision() -> None:
+    full = cluster(node("n1"), asking("4", "low", node="n1"))
+    memory, found = KubeScheduler(RELEASE).decisions(), []
+
+    for policy in ("PreemptLowerPriority", "Never"):
+        wanted = asking("1", priority=5, spec={"preemptionPolicy": policy})
+        found.append(memory.decide(full.view(wanted), full).preemption.best)
+
+    assert found == [("n1",), ()]
