@@ -24,6 +24,8 @@ class Units:
     NODE_SCORED: Final = 10
     RULES_PREPARED: Final = 150
     POD_DECIDED: Final = 50
+    POD_REMOVED_IN_DRY_RUN: Final = 10
+    """It is taken off its node, sorted, checked against its budgets and put back."""
     CLUSTER_CHANGED: Final = 50
     CONTROLLER_SYNCED: Final = 100
     POD_CREATED: Final = 200

@@ -16,6 +16,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PREEMPT_NEVER
+from kschedx.api.work import Units, charge
 from kschedx.cluster.budgets import ParsedBudget, by_namespace
 from kschedx.cluster.label_index import LabelIndex
 from kschedx.cluster.node_view import NodeView
@@ -164,6 +165,7 @@ def dry_run(
     if node.lowest_priority >= filters.pod.priority:
         return None
     view, lower = node.without_lower(filters.pod.priority)
+    charge(Units.POD_REMOVED_IN_DRY_RUN * len(lower))
     states = filters.after(filters.states, node, removed=lower)
     trace = filters.trace_or_failure(states, view, every=True)
     if trace.outcome > Outcome.NOT_CHECKED:
