@@ -356,7 +356,7 @@ ROWS = (
         "kschedx verify -f daemons.json --complete",
     ),
     Row(
-        "upgrade",
+        "upgrade-waiting",
         f"`simulate-upgrade` of 30 pods among 200 that wait: {BUSY}",
         "kschedx simulate-upgrade sts/database -f rollout.json --complete",
         AtMost(5),
