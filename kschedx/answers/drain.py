@@ -24,7 +24,7 @@ from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.fix import Fixes
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.orders import MAX_RUNS, explore
+from kschedx.simulate.orders import MAX_RUNS, explore, share_for
 from kschedx.simulate.scenarios.drain.description import describe
 from kschedx.simulate.scenarios.drain.fixes import MAX_FIXES, drain_fixes, with_last_resort
 from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
@@ -89,7 +89,11 @@ def simulate_drain(
         plan.timing,
     )
     order = "worst" if len(nodes) > _MAX_NODES_FOR_ORDER_SEARCH else "both"
-    explored = explore(lambda choices: maintenance.simulate(choices, on_progress), order)
+    explored = explore(
+        lambda choices: maintenance.simulate(choices, on_progress),
+        order,
+        share=share_for(len(snapshot.all(Node))),
+    )
     seen = outlook(explored, on_progress)
     if seen.best is None and seen.worst.succeeds:
         seen.worst.doubt_undecided_pods()

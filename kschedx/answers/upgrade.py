@@ -9,6 +9,7 @@ from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
 from kschedx.api.spread import ParallelMap, map_sequentially
@@ -31,7 +32,7 @@ from kschedx.fixes.fix import Fix
 from kschedx.gate.findings import Suspect
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.orders import MAX_RUNS, Exploration, explore
+from kschedx.simulate.orders import MAX_RUNS, Exploration, explore, share_for
 from kschedx.simulate.scenarios.rollout.change import (
     RESTARTED,
     action_of,
@@ -57,6 +58,8 @@ from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
 
 NO_NEW_PODS = "no other pods are created during the rollout"
+_SHARE_OF_ROLLOUT: Final = 0.8
+"""Its orders of events get less work than those of a drain, as new pods are tried after them."""
 _LONG_GRACE_SECONDS: Final = 600
 """A longer grace period is a safety limit, such as RabbitMQ's 7 days, which pods rarely use up."""
 NEVER_READY = "pods of the new revision never become Ready"
@@ -224,7 +227,8 @@ def simulate_upgrade(
 
 def _explore(rollout: Rollout, options: UpgradeOptions) -> Exploration[SimulatedRollout]:
     """Try the orders of events. In one more, the rollout ends before an autoscaler ends a dip."""
-    explored = explore(rollout.simulate, options.order)
+    share = _SHARE_OF_ROLLOUT * share_for(len(rollout.snapshot.all(Node)))
+    explored = explore(rollout.simulate, options.order, share=share)
     item, dip = rollout.steps[0], options.dips.get(rollout.owner)
     if explored.best.succeeds or options.order == "worst" or dip is None:
         return explored

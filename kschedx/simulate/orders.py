@@ -42,6 +42,7 @@ MAX_ALTERNATIVES: Final = 100
 
 A large rollout has thousands, far more than are ever simulated.
 """
+_MANY_NODES: Final = 150
 _EACH_TIME: Final = 2
 
 
@@ -205,10 +206,19 @@ class Exploration(Record, Generic[R]):
     """Whether all possible orders of events were simulated."""
 
 
+def share_for(nodes: int) -> float:
+    """Return the multiple of the usual work that the orders of events get in such a cluster.
+
+    Among few nodes, the order decides more often, so even a long simulation gets all its runs.
+    """
+    return max(1, _MANY_NODES / max(nodes, 1))
+
+
 def explore(
     simulate: Callable[[Choices], R],
     order: str = "both",
     max_runs: int = MAX_RUNS,
+    share: float = 1,
 ) -> Exploration[R]:
     """Simulate different orders of events to find one that fails and one that succeeds.
 
@@ -216,7 +226,7 @@ def explore(
     `max_runs`, or after much work, but then reports no failure without a try of the most favourable
     order. If `order` is "worst" or "best", only the least or the most favourable one is simulated.
     """
-    is_enough = detail_limit()
+    is_enough = detail_limit(share)
     first = Choices(last=order == "best")
     worst = best = simulate(first)
     if order != "both" or not first.options:

@@ -3,6 +3,7 @@
 from typing import Any
 
 from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.api import work
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.simulate.orders import Choices, explore
 from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
@@ -73,6 +74,18 @@ def test_a_large_rollout_is_no_deadlock_before_the_best_order_was_tried(monkeypa
     report = _report(cluster(*TWO, stateful_set("web", "3", "n1", "n2", **never), HUNGRY))
 
     assert (report.outcome, report.search.runs) == (RolloutOutcome.AT_RISK, 2)
+
+
+def test_long_rollout_among_few_nodes_gets_all_its_orders(monkeypatch) -> None:
+    names = ["n1", "n2", "n3", "n4"]
+    snapshot = cluster(
+        *(node(n, "8") for n in names), stateful_set("web", "3", *names), pod("giant", "64")
+    )
+    before = work.work_done()
+    assert _report(snapshot).search.runs == 8
+    monkeypatch.setattr(work, "MAX_WORK_OF_DETAIL", (work.work_done() - before) // 10)
+
+    assert _report(snapshot).search.runs == 8
 
 
 def test_a_run_that_never_settles_is_not_checked() -> None:
