@@ -245,9 +245,12 @@ class _Description:
 
     def _workloads(self) -> Iterator[WorkloadReadiness]:
         """Yield the number of Ready pods of each workload that the drain affects."""
+        # A large cluster has many pods in namespaces that the drain does not touch.
+        namespaces = {event.pod.pod.namespace for event in self.simulated.own_events}
         ready = {
             live.uid or live.key: self._workload(live)
             for live in self.world.initial.store.pods.values()
+            if live.pod.namespace in namespaces
             if live.ready and live.active and not self.simulated.anyway.has(live)
         }
         before = Counter(ready.values())
@@ -301,9 +304,9 @@ class _Description:
     def _came_back(self) -> Iterator[str]:
         """Yield the new pods that were scheduled onto a drained node despite its cordon."""
         nodes = self.world.cluster.nodes
-        for live in self.world.store.pods.values():
+        for live in (live for live in self.world.store.pods.values() if live.node in self.nodes):
             new = self.simulated.is_new(live) and not is_one_per_node(live.pod)
-            if new and live.node in self.nodes and nodes[live.node].node.spec.unschedulable:
+            if new and nodes[live.node].node.spec.unschedulable:
                 yield live.key
 
     # Budgets
