@@ -120,6 +120,8 @@ class Finding(Record):
     Findings with the same cause have equal values. It is empty if the cause concerns only this
     object.
     """
+    blames_other_object: Hidden[bool] = False
+    """Whether `label` is about another object, such as a quota. It then goes in the headline."""
     about_input: Hidden[bool] = False
     """Whether the finding is about input that cannot be checked, such as an unrendered Helm chart.
 

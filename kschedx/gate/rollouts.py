@@ -79,20 +79,19 @@ class RolloutProblem(Record):
         """Return the finding that says where the rollout gets stuck."""
         target, result, run = self.target, self.result, self.result.worst
         headline = f"the rollout of {target.shown} {verb} deadlock{run.where}"
-        notes, label = (*result.story, *result.warnings), result.cause
-        if run.refusals:  # the cause is another object, and not the field that is pointed at
-            headline, label = f"{headline}: {label}", ""
+        notes = (*result.story, *result.warnings)
         if fields := target.template.metadata.annotations.get(CHANGED_FIELDS):
             notes += (f"It rolls out only because these fields of its template change: {fields}.",)
         return Finding(
             code,
             target.shown,
             headline,
-            label,
+            result.cause,
             notes,
             tuple(_lines(run)),
             fixes=first_full_fix(result),
             suspects=stuck_fields(target, result),
+            blames_other_object=bool(run.refusals),
         )
 
 

@@ -115,6 +115,8 @@ class Problem(Record):
             label = label if all(f.label == label for f in others) else first.cause[0]
             notes = tuple(note for note in notes if all(note in f.notes for f in others))
             details = first.cause[1:]
+        elif first.blames_other_object:
+            headline, label = first.message, ""
         objects = tuple(
             Affected(f.object, f.place, f.field, f.effect, f.amount, f.command, f.fingerprint)
             for f in findings

@@ -95,6 +95,7 @@ class PodsNotCreated(CheckRule):
                         amount=missing,
                         effect=effect,
                         cause=(why.message,),
+                        blames_other_object=isinstance(why, QuotaRefusal),
                     )
 
     def _existing_hooks(self, delivery: Delivery) -> Iterator[Finding]:

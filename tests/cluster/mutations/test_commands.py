@@ -147,6 +147,7 @@ def test_quota_in_the_manifests_is_raised_without_a_cluster(answer):
 
     _, text = answer([], "check new.json --no-cluster", [quota, deployment(template(), 2)])
 
+    assert "would not be created: ResourceQuota team" in text
     assert "1. Raise requests.cpu to 2 in ResourceQuota team." in text
 
 
