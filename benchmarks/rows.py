@@ -143,14 +143,14 @@ def platform_rows() -> Iterator[Row]:
         question = f"kschedx {platform.QUESTIONS[name]}"
         yield Row(
             f"platform-150-{name}",
-            f"{work}: a platform of 150 nodes, compared with reading",
+            f"{work}: 150 nodes with add-ons, against reading",
             f"{question} {small}",
             AtMost(ratio=4 if name.startswith(("why", "preempt")) else 10),
             beside=f"kschedx why prod/web-1-0 {small}",
         )
         yield Row(
             f"platform-1500-{name}",
-            f"{work}: a platform of 1,500 nodes, compared with 150",
+            f"{work}: 1,500 nodes, against 150",
             f"{question} {large}",
             AtMost(ratio=13),
             beside=f"{question} {small}",

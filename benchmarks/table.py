@@ -48,8 +48,7 @@ Each row is one command as a user runs it, from start to exit.
 
 How the time grows with the cluster: processor seconds of `why` for one pod, with ten pods per node.
 A straight line through the two smallest clusters is *linear*. `|` marks the target, 1.3 times that
-line; a bar should end before it. Up to 1,000 nodes, `why` searches for more fixes, which makes that
-bar longer.
+line; a bar should end before it.
 
 ```text
 {plot}
@@ -62,11 +61,7 @@ time of `oracle` to compare two runs of this page. The ratio of the live row var
 the API server runs on the same cores. [Decision 9](decisions/0009-nothing-is-compiled.md) says
 where the time goes.
 
-## Measure it yourself
-
-`make bench` takes 40 minutes and writes this page. `python -m benchmarks why-live growth`
-measures only the rows with these names, or whose names begin so; `--update` writes them here.
-`--list` shows all names; `benchmarks/rows.py` has the commands.
+[CONTRIBUTING.md](../CONTRIBUTING.md#speed) says how to measure it yourself.
 """
 
 
