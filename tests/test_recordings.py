@@ -18,6 +18,15 @@ class Keys(NamedTuple):
 
 
 RECORDINGS = {
+    "admission/mutated-outcomes-*": Keys(
+        "action arguments base change dump kind new obstacle outcome ready seed version "
+        "withoutMutators",
+        notes="fit incomplete obstacles olderPods policy restart time webhook",
+    ),
+    "admission/mutated-pods-*": Keys(
+        "change dump history injector item mutations pod policy seed switchedOn version webhook",
+        notes="before limitRange time",
+    ),
     "admission/refusal-phases.json.gz": Keys("items refused"),
     "apply/*.jsonl.gz": Keys("after how live new"),
     "cel/*.jsonl.gz": Keys(

@@ -57,7 +57,8 @@ class SessionCluster(ClusterView):
         self.nodes[view.name] = view
         self.__dict__.pop("index", None)
         mine = tuple(other for other in view.pods if other.namespace == pod.namespace)
-        on_nodes = self._spread.setdefault(pod.namespace, {})
+        # A new mapping, because results about a namespace are cached by its identity.
+        on_nodes = self._spread[pod.namespace] = dict(self._spread.get(pod.namespace, {}))
         if mine:
             on_nodes[view.name] = mine
         else:
