@@ -19,9 +19,9 @@ from kschedx.api.node import Node
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, Rollable
 from kschedx.cluster.ownership import Owner, pods_of
 from kschedx.gate.delivery import ManifestChange
-from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
-from kschedx.simulate.scenarios.drain.report import DrainOutcome
-from kschedx.simulate.scenarios.rollout.change import (
+from kschedx.scenarios.drain.kubectl import DrainOptions
+from kschedx.scenarios.drain.report import DrainOutcome
+from kschedx.scenarios.rollout.change import (
     default_change,
     rollables,
 )

@@ -19,6 +19,7 @@ from kschedx.api.words import agree, join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.cluster.clock import latest_time
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.explanation import Explanation
@@ -35,7 +36,6 @@ from kschedx.explain.kueue.owners import (
 )
 from kschedx.explain.kueue.sentences import workloads_read
 from kschedx.explain.leads.lead import Lead
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.fixes.edits.edit import Edit
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import AddNodeSelector, DropNodeSelector

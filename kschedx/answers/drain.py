@@ -24,29 +24,29 @@ from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.fix import Fixes
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.orders import MAX_RUNS, explore, share_for
-from kschedx.simulate.scenarios.drain.description import describe
-from kschedx.simulate.scenarios.drain.fixes import MAX_FIXES, drain_fixes, with_last_resort
-from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
-from kschedx.simulate.scenarios.drain.lost_pods import lost_pod_fixes, refusal_fixes
-from kschedx.simulate.scenarios.drain.maintenance import (
+from kschedx.scenarios.drain.description import describe
+from kschedx.scenarios.drain.fixes import MAX_FIXES, drain_fixes, with_last_resort
+from kschedx.scenarios.drain.kubectl import DrainOptions
+from kschedx.scenarios.drain.lost_pods import lost_pod_fixes, refusal_fixes
+from kschedx.scenarios.drain.maintenance import (
     NODE_DOWNTIME_SECONDS,
     Maintenance,
     Replacement,
     SimulatedMaintenance,
 )
-from kschedx.simulate.scenarios.drain.manual_fixes import manual_fixes, with_first_step
-from kschedx.simulate.scenarios.drain.report import DrainOutcome
-from kschedx.simulate.scenarios.drain.risks import (
+from kschedx.scenarios.drain.manual_fixes import manual_fixes, with_first_step
+from kschedx.scenarios.drain.report import DrainOutcome
+from kschedx.scenarios.drain.risks import (
     Outlook,
     blocking_pods,
     outlook,
     with_needed_options,
     without_force,
 )
-from kschedx.simulate.scenarios.drain.story import DrainTeller
-from kschedx.simulate.scenarios.drain.webhooks import eviction_webhooks, with_webhooks
-from kschedx.simulate.scenarios.rollout.report import Search
+from kschedx.scenarios.drain.story import DrainTeller
+from kschedx.scenarios.drain.webhooks import eviction_webhooks, with_webhooks
+from kschedx.scenarios.rollout.report import Search
+from kschedx.simulate.orders import MAX_RUNS, explore, share_for
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_NODES_FOR_ORDER_SEARCH: Final = 10

@@ -14,8 +14,8 @@ from kschedx.api.node import Node
 from kschedx.api.record import Record, replace
 from kschedx.cluster.placement import ZONE
 from kschedx.ecosystem.node_groups import SERVICES
-from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
-from kschedx.simulate.scenarios.drain.maintenance import NodeReturn, Replacement
+from kschedx.scenarios.drain.kubectl import DrainOptions
+from kschedx.scenarios.drain.maintenance import NodeReturn, Replacement
 from kschedx.snapshot.snapshot import Snapshot
 
 

@@ -13,6 +13,7 @@ from kschedx.answers.replay import AllReplays
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.words import agree, as_sentence, few_names, format_count, noun_and_names
+from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.names import relative_name, top_workload_name
 from kschedx.cluster.node_kinds import is_one_computer
@@ -20,7 +21,6 @@ from kschedx.cluster.ownership import pod_owner_kind, top_controller_of
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.engine.scheduler import Ability
-from kschedx.explain.forecasts.scale_up import Obstacle
 from kschedx.explain.investigation import investigate
 from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.edit import Wording

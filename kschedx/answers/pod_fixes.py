@@ -13,6 +13,7 @@ from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, join_names
 from kschedx.api.workloads.named_pod import with_copied_resources
 from kschedx.cluster.mutations.new_pod import replacement_of
+from kschedx.cluster.needs import RETRY_SECONDS, NeedKind
 from kschedx.cluster.node_kinds import is_autopilot, is_one_computer
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision
@@ -24,7 +25,6 @@ from kschedx.explain.diagnoses.waiting import RolloutStuck
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.investigation import Investigation, investigate
 from kschedx.explain.leads.actors import SAYS_TEMPORARY
-from kschedx.explain.needs import RETRY_SECONDS, NeedKind
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.situation import LACKS_A_NODE
 from kschedx.fixes.advice import advise
@@ -232,7 +232,7 @@ class PodFixSearch(Record, dict=True):
                 return Fixes(replacements, replays=len(replacements))
             if not (evidence.placement.volumes and self.simulates):
                 return None
-            from kschedx.simulate.scenarios.stopped_rollout import fixes_for_whole_rollout
+            from kschedx.scenarios.stopped_rollout import fixes_for_whole_rollout
 
             fixes = fixes_for_whole_rollout(evidence.pod, evidence.snapshot, self.control_plane())
             return fixes and replace(fixes, items=tuple(map(_for_rollout, fixes.items)))
@@ -251,7 +251,7 @@ class PodFixSearch(Record, dict=True):
         workload = rollable_owner(pod, cluster.snapshot)
         if workload is None or self.is_second or not self.simulates:
             return True
-        from kschedx.simulate.scenarios.stopped_rollout import rolls_out
+        from kschedx.scenarios.stopped_rollout import rolls_out
 
         return rolls_out(edits, pod, workload, cluster, self.control_plane())
 
@@ -321,11 +321,11 @@ class PodFixSearch(Record, dict=True):
         what_if, pod, cluster = self.evidence.what_if, self.evidence.pod, self.evidence.cluster
         fix = None
         if what_if.outdated is not None:
-            from kschedx.simulate.scenarios.stopped_rollout import recreation_fix
+            from kschedx.scenarios.stopped_rollout import recreation_fix
 
             fix = recreation_fix(what_if.outdated, pod, cluster)
         elif what_if.deadlock and what_if.after_terminating is None and self.simulates:
-            from kschedx.simulate.scenarios.stopped_rollout import replicas_fix, strategy_fix
+            from kschedx.scenarios.stopped_rollout import replicas_fix, strategy_fix
 
             control_plane, scale_up = self.control_plane(), self.evidence.scale_up
             if scale_up is not None and not scale_up.adds:
@@ -369,7 +369,7 @@ class PodFixSearch(Record, dict=True):
         )
         if not is_new and all(step.edits != (undo,) for step in manual):
             return
-        from kschedx.simulate.scenarios.stopped_rollout import rollback_fix
+        from kschedx.scenarios.stopped_rollout import rollback_fix
 
         if fix := rollback_fix(undo, pod, item, self.evidence.cluster, self.control_plane()):
             is_cause = any(

@@ -16,13 +16,13 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup, Queue, VolcanoJob
 from kschedx.api.words import OnProgress, agree, few_names, join_names, no_progress
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.pod_groups import group_of_job, unread_kinds
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.batch import Batch
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.gangs import GroupExplanation, explain_group
 from kschedx.explain.leads.lead import Lead
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.reports.pod_groups import PodGroupReport, QueueReport
 from kschedx.reports.queues import QueueRow

@@ -19,6 +19,7 @@ from kschedx.api.spread import ParallelMap, split_into_parts
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.autoscalers.factory import autoscaler_of
+from kschedx.cluster.needs import Need
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.views import ClusterView
@@ -30,7 +31,6 @@ from kschedx.explain.forecasts.what_if import Outdated, deletion_among
 from kschedx.explain.investigation import investigate, leads_for
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.leads.warnings import reported_faults
-from kschedx.explain.needs import Need
 from kschedx.explain.replay import Helpers, replay_pod
 from kschedx.explain.reported.agreement import Replayed
 from kschedx.explain.situation import Situation
@@ -171,7 +171,7 @@ class Replay:
             return None
         if Ability.SIMULATE not in self.scheduler.abilities:
             return None
-        from kschedx.simulate.scenarios.stopped_rollout import simulate_recreation
+        from kschedx.scenarios.stopped_rollout import simulate_recreation
 
         return simulate_recreation(pod, self.snapshot, self._control_plane)
 

@@ -13,12 +13,12 @@ from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.words import join_names
+from kschedx.cluster.operators import Operated, operator_of, operators_of_pod, pause_of
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import Owner, controllers
 from kschedx.cluster.pod_creation import NotCreated
 from kschedx.cluster.workload import state_of, state_of_pods
 from kschedx.explain.evidence import Subject
-from kschedx.fixes.owners import Operated, operator_of, operators_of_pod, pause_of
 from kschedx.snapshot.kinds import OPERATED, WORKLOADS, find_kind, kind_of
 from kschedx.snapshot.snapshot import Snapshot
 

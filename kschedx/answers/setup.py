@@ -118,7 +118,7 @@ def control_plane(
 
     It includes an autoscaler if the snapshot shows that the cluster has one.
     """
-    from kschedx.simulate.broken_actors import BrokenActors
+    from kschedx.explain.broken_actors import BrokenActors
     from kschedx.simulate.control_plane import Autoscaling, ControlPlane
     from kschedx.simulate.refusals import Refusals
 

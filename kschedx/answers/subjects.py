@@ -168,7 +168,7 @@ def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> F
         is_stuck or isinstance(diagnosis, Refused | Suspended)
     ):
         return manual
-    from kschedx.simulate.scenarios.refused import RefusalProblem
+    from kschedx.scenarios.refused import RefusalProblem
 
     plane = control_plane_of(replays.setup, snapshot)
     plane.known_cluster = found.evidence.cluster
@@ -182,8 +182,8 @@ def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> F
 
 def _rollback(found: Investigation, plane: ControlPlane) -> Fix | None:
     """Return the rollback of a stuck rollout, if the old pods are accepted and it completes."""
+    from kschedx.scenarios.stopped_rollout import rollback_fix
     from kschedx.simulate.controllers.templates import pod_from_template
-    from kschedx.simulate.scenarios.stopped_rollout import rollback_fix
 
     cluster, subject = found.evidence.cluster, found.evidence.subject
     if subject is None or not isinstance(item := subject.item, Rollable):

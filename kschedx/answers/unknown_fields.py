@@ -10,6 +10,7 @@ from kschedx.api.record import replace
 from kschedx.api.storage import CSIStorageCapacity, PersistentVolumeClaim
 from kschedx.api.words import few_names
 from kschedx.cluster.events import events_of
+from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import template_owner, workload_kind
 from kschedx.engine.attempt import Attempt
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -37,7 +38,6 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import is_hard
 from kschedx.fixes.edits.workloads import ReduceReplicas
 from kschedx.fixes.fix import Fix, Fixes
-from kschedx.fixes.owners import find_object
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -31,28 +31,28 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix
 from kschedx.gate.findings import Suspect
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.orders import MAX_RUNS, Exploration, explore, share_for
-from kschedx.simulate.scenarios.rollout.change import (
+from kschedx.scenarios.rollout.change import (
     RESTARTED,
     action_of,
     differences,
     is_under_way,
 )
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.fixes import (
+from kschedx.scenarios.rollout.description import describe
+from kschedx.scenarios.rollout.fixes import (
     rollout_fixes,
 )
-from kschedx.simulate.scenarios.rollout.new_pods import (
+from kschedx.scenarios.rollout.new_pods import (
     extra_pods,
     search_blocking_pod,
 )
-from kschedx.simulate.scenarios.rollout.policies import compare_policies
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, Search
-from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout, waits_for_deletion
-from kschedx.simulate.scenarios.rollout.story import RolloutTeller
-from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.simulate.scenarios.stopped_rollout import with_rollback
+from kschedx.scenarios.rollout.policies import compare_policies
+from kschedx.scenarios.rollout.report import RolloutOutcome, Search
+from kschedx.scenarios.rollout.story import RolloutTeller
+from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.scenarios.stopped_rollout import with_rollback
+from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.orders import MAX_RUNS, Exploration, explore, share_for
+from kschedx.simulate.rollout import Rollout, SimulatedRollout, waits_for_deletion
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
@@ -262,7 +262,7 @@ def _if_template_is_invalid(report: RolloutReport, stuck: StuckRollout) -> Rollo
 
 def _with_fixes(report: RolloutReport, stuck: StuckRollout, pods: Sequence[Pod]) -> RolloutReport:
     """Add the fixes to the report of a stuck rollout. `pods` are the workload's before it."""
-    from kschedx.simulate.scenarios.refused import refused_rollout_fixes  # loads all diagnoses
+    from kschedx.scenarios.refused import refused_rollout_fixes  # loads all diagnoses
 
     fixes = refused_rollout_fixes(stuck) or rollout_fixes(stuck)
     if report.under_way and report.worst.undo is not None:

@@ -31,24 +31,24 @@ from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
+from kschedx.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.scenarios.rollout.change import (
+    default_change,
+    rollables,
+)
+from kschedx.scenarios.rollout.description import format_requests
+from kschedx.scenarios.rollout.fixes import (
+    new_nodes_by_size,
+)
+from kschedx.scenarios.rollout.new_pods import (
+    MAX_SIMULATED_CASES,
+    extra_pods,
+)
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.controllers.kinds import CONTROLLERS
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.named_pods import has_bad_health
-from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.simulate.scenarios.rollout.change import (
-    default_change,
-    rollables,
-)
-from kschedx.simulate.scenarios.rollout.description import format_requests
-from kschedx.simulate.scenarios.rollout.fixes import (
-    new_nodes_by_size,
-)
-from kschedx.simulate.scenarios.rollout.new_pods import (
-    MAX_SIMULATED_CASES,
-    extra_pods,
-)
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.kinds import ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -22,8 +22,8 @@ from kschedx.gate.delivery import (
 from kschedx.gate.refusals import conflict_message, refusal_message, refusals_with_fixes
 from kschedx.gate.targets import NEW, CheckTarget
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
-from kschedx.simulate.scenarios.story import Story
+from kschedx.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.story import Story
 from kschedx.snapshot.kinds import ROLLABLE_KINDS
 from kschedx.snapshot.snapshot import Snapshot
 

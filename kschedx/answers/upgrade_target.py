@@ -19,25 +19,25 @@ from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.operated.places import Place
 from kschedx.cluster.operated.pod_requests import raised_limits, refused_request
 from kschedx.cluster.operated.pod_sets import with_value
+from kschedx.cluster.operators import Operated, operator_of_pod
 from kschedx.cluster.ownership import labelled_owner, unread_owner, users_of_template, why_unread
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.compared_operators import COMPARED
 from kschedx.ecosystem.custom_resources import pod_making_kind
 from kschedx.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS, RESOURCES
 from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
-from kschedx.fixes.owners import Operated, operator_of_pod
 from kschedx.gate.delivery import ManifestChange
 from kschedx.gate.pod_sets import resources_in
 from kschedx.gate.refusals import refusal_message
 from kschedx.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
-from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods
-from kschedx.simulate.scenarios.rollout.change import (
+from kschedx.scenarios.rollout.change import (
     default_change,
     rollables,
     with_image,
     with_replicas,
     with_requests,
 )
+from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods
 from kschedx.snapshot.custom_resources import TYPES, CustomResource
 from kschedx.snapshot.kinds import OPERATED, ROLLABLE_KINDS, ROLLED_OUT, find_kind, parse_kind
 from kschedx.snapshot.snapshot import Snapshot

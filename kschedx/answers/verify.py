@@ -11,7 +11,7 @@ from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import PodReference
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules
 from kschedx.engine.scheduler import Ability
@@ -125,13 +125,13 @@ class _Verifier:
         except CycleError as error:
             self._not_checked.append(SkippedPod(reference, str(error)))
             return
-        outcome = max((verdict.outcome for verdict in verdicts), default=Outcome.FITS)
+        outcome = max((verdict.outcome for verdict in verdicts), default=FilterResult.FITS)
         causes = causes_of(verdicts)
-        if outcome is Outcome.NOT_CHECKED:
+        if outcome is FilterResult.NOT_CHECKED:
             self._not_checked.append(SkippedPod(reference, causes[0].message))
             return
         self._placed += 1
-        if outcome is not Outcome.FITS:
+        if outcome is not FilterResult.FITS:
             self._drifted.append(Drift(reference, node.name, causes))
 
     def _drift(self, pod: PodView, node: NodeView) -> tuple[Verdict, ...]:

@@ -20,7 +20,7 @@ from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import TEMPORARY
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.placement import NodeCordoned, UntoleratedTaint
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Ability
@@ -184,7 +184,7 @@ def _new_node_helps(
             return None
         if not verdicts:
             return 1
-        if all(verdict.outcome is Outcome.NOT_CHECKED for verdict in verdicts):
+        if all(verdict.outcome is FilterResult.NOT_CHECKED for verdict in verdicts):
             helps = None
     return helps
 
@@ -214,5 +214,5 @@ def _affects_new_node(blocker: Blocker) -> bool:
     return (
         not is_temporary
         and cause.code not in CAPACITY_CODES
-        and cause.outcome is Outcome.UNRESOLVABLE
+        and cause.outcome is FilterResult.UNRESOLVABLE
     )

@@ -8,9 +8,9 @@ from kschedx.api.karpenter import InstanceType
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.views import ClusterView
-from kschedx.explain.forecasts.scale_up import ScaleUp
 
 
 class AutoscalerSettings(Record):

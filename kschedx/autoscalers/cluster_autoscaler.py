@@ -21,6 +21,15 @@ from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.autoscalers.autoscaler import AddedNode, new_names
+from kschedx.autoscalers.scale_up import (
+    IGNORES_DAEMON_PODS,
+    OTHERS,
+    GroupAnswer,
+    NewNode,
+    Obstacle,
+    ScaleUp,
+    obstacle_in,
+)
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.new_nodes import clone_node, lasting_taints
 from kschedx.cluster.node_view import NodeView
@@ -33,15 +42,6 @@ from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
 from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Scheduler
-from kschedx.explain.forecasts.scale_up import (
-    IGNORES_DAEMON_PODS,
-    OTHERS,
-    GroupAnswer,
-    NewNode,
-    Obstacle,
-    ScaleUp,
-    obstacle_in,
-)
 from kschedx.explain.rejections.blockers import causes_of
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.autoscaler import RaiseGroupMaximum

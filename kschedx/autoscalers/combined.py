@@ -5,8 +5,8 @@ from collections.abc import Callable, Sequence
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.views import ClusterView
-from kschedx.explain.forecasts.scale_up import ScaleUp
 
 
 class TwoAutoscalers:

@@ -42,19 +42,19 @@ from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.volumes import unread_kind
-from kschedx.cluster.daemon_pods import first_pods
-from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.karpenter import CAPACITY_TYPE, NODE_POOL, PROVIDERS, ZONE
-from kschedx.ecosystem.node_groups import KARPENTER
-from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.explain.forecasts.scale_up import (
+from kschedx.autoscalers.scale_up import (
     IGNORES_DAEMON_PODS,
     GroupAnswer,
     NewNode,
     Obstacle,
     ScaleUp,
 )
+from kschedx.cluster.daemon_pods import first_pods
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.karpenter import CAPACITY_TYPE, NODE_POOL, PROVIDERS, ZONE
+from kschedx.ecosystem.node_groups import KARPENTER
+from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.edits.autoscaler import AllowCapacityType, NodePoolEdit, RaiseNodePoolLimit
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import harm

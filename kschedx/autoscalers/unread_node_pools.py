@@ -4,11 +4,11 @@ from collections.abc import Sequence
 
 from kschedx.api.pod import Pod
 from kschedx.autoscalers.autoscaler import AddedNode
+from kschedx.autoscalers.scale_up import IGNORES_DAEMON_PODS, GroupAnswer, ScaleUp
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import KARPENTER
-from kschedx.explain.forecasts.scale_up import IGNORES_DAEMON_PODS, GroupAnswer, ScaleUp
 
 
 class UnreadNodePools:

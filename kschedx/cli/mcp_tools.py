@@ -32,7 +32,7 @@ from kschedx.cli.simulate_upgrade import parse_image, parse_requests
 from kschedx.cluster.clock import Timing
 from kschedx.gate.delivery import ManifestChange
 from kschedx.render.brief import BriefReport, render_brief, render_proof
-from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
+from kschedx.scenarios.drain.kubectl import DrainOptions
 from kschedx.snapshot.files.manifests import parse_manifests
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -136,7 +136,7 @@ def simulate_drain(
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
     from kschedx.answers.drain import DrainPlan, selected_nodes
     from kschedx.api.selectors import EVERYTHING, parse_selector_text
-    from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
+    from kschedx.scenarios.drain.kubectl import DrainOptions
 
     plan = DrainPlan(
         DrainOptions(
@@ -170,7 +170,7 @@ def run_drain(
 ) -> int:
     """Simulate a drain with a progress bar, write the report, and return the exit code."""
     from kschedx.answers.drain import simulate_drain as simulate
-    from kschedx.simulate.scenarios.drain.report import DrainOutcome
+    from kschedx.scenarios.drain.report import DrainOutcome
 
     with progress_bar(sys.stderr, "simulating", quiet=output.display.quiet) as on_progress:
         report = simulate(snapshot, nodes, setup, plan, on_progress)

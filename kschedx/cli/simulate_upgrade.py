@@ -244,7 +244,7 @@ def simulate_upgrade(
     from kschedx.answers.upgrade_target import RequestedChange, simulate_change
     from kschedx.cli.processes import spread
     from kschedx.gate.delivery import ManifestChange
-    from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+    from kschedx.scenarios.rollout.report import RolloutOutcome
     from kschedx.snapshot.files.manifests import read_manifests
 
     options = UpgradeOptions(

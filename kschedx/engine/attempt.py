@@ -9,7 +9,7 @@ from kschedx.api.record import Record, cached_property, field
 from kschedx.api.words import join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.batch import Batch
-from kschedx.engine.causes.cause import FITS, Cause, FilterFailed, Outcome
+from kschedx.engine.causes.cause import FITS, Cause, FilterFailed, FilterResult
 from kschedx.engine.traces import NodeTrace, Traces, Verdict
 
 UNKNOWN_SCORING: Final = "the scoring of this pod's scheduler"
@@ -200,7 +200,7 @@ class Attempt(Record, dict=True):
         return self.grouped.with_outcome(FITS)
 
     @cached_property
-    def outcome(self) -> Outcome:
+    def outcome(self) -> FilterResult:
         """The best result of filtering the nodes for this pod.
 
         It is FITS if the pod fits at least one node. It is NOT_CHECKED if no node is known to fit,
@@ -211,7 +211,9 @@ class Attempt(Record, dict=True):
             return self.held.outcome
         if self.prefilter is not None:
             return self.prefilter.outcome
-        return min((g.example.outcome for g in self.grouped.alike), default=Outcome.UNRESOLVABLE)
+        return min(
+            (g.example.outcome for g in self.grouped.alike), default=FilterResult.UNRESOLVABLE
+        )
 
 
 class Scores(Mapping[str, NodeScore]):

@@ -6,7 +6,7 @@ from itertools import chain
 
 from kschedx.api.record import Record, field
 from kschedx.engine.attempt import Attempt, Preemption
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 
 
 class Decision(Record):
@@ -79,13 +79,13 @@ def _unknown_reason(attempt: Attempt) -> str:
         return attempt.error
     if attempt.preemption is not None:
         return attempt.preemption.unknown_reason
-    if attempt.winners or attempt.outcome is not Outcome.NOT_CHECKED:
+    if attempt.winners or attempt.outcome is not FilterResult.NOT_CHECKED:
         return ""
     unchecked = (
         (position, cause.sentence())
         for trace in attempt.traces.values()
         for position, verdict in enumerate(trace.verdicts)
         for cause in verdict.causes
-        if cause.outcome is Outcome.NOT_CHECKED
+        if cause.outcome is FilterResult.NOT_CHECKED
     )
     return min(unchecked, default=(0, "no rule could be decided"))[1]

@@ -9,7 +9,7 @@ from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.traces import NodeTrace, Traces, Verdict
@@ -96,7 +96,7 @@ class Rules:
             trace = self.trace(node, removed=removed, added=added, every=False)
         except CycleError:
             return False
-        return trace.outcome is Outcome.FITS
+        return trace.outcome is FilterResult.FITS
 
     def verdicts_on(self, node: NodeView) -> tuple[Verdict, ...]:
         """Return all verdicts that keep the pod off the node, including those from PreFilter."""

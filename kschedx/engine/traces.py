@@ -24,7 +24,7 @@ from typing import Any, TypeVar
 
 from kschedx.api.record import Record, cached_property
 from kschedx.cluster.node_view import NodeView
-from kschedx.engine.causes.cause import FITS, NOT_CHECKED, Cause, Outcome
+from kschedx.engine.causes.cause import FITS, NOT_CHECKED, Cause, FilterResult
 from kschedx.engine.causes.room import InsufficientResource
 
 
@@ -35,7 +35,7 @@ class Verdict(Record):
     causes: tuple[Cause, ...]
 
     @property
-    def outcome(self) -> Outcome:
+    def outcome(self) -> FilterResult:
         worst = FITS
         for cause in self.causes:  # asked for millions of times, and max() is slower
             outcome = cause.outcome
@@ -67,7 +67,7 @@ class NodeTrace(Record):
         return self.verdicts[0] if self.verdicts else None
 
     @property
-    def outcome(self) -> Outcome:
+    def outcome(self) -> FilterResult:
         first = self.first
         return FITS if first is None else first.outcome
 
@@ -194,7 +194,7 @@ class Traces(Mapping[str, NodeTrace]):
     def causes(self) -> Mapping[str, tuple[Cause, ...]]:
         return self.merge([(group, group.causes) for group in self.alike])
 
-    def with_outcome(self, outcome: Outcome) -> tuple[str, ...]:
+    def with_outcome(self, outcome: FilterResult) -> tuple[str, ...]:
         return self.nodes_in(group for group in self.alike if group.like.outcome is outcome)
 
     @cached_property

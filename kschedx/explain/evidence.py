@@ -13,10 +13,13 @@ from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.words import few_names
 from kschedx.api.workloads.workload import Templated, Workload
+from kschedx.autoscalers.scale_up import ReplayAutoscaler, ScaleUp, with_events
 from kschedx.cluster.events import events_of
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import relative_name, workload_name
+from kschedx.cluster.needs import Need
 from kschedx.cluster.ownership import pods_of, template_of, template_owner
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.template_differences import TemplateDifferences
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
@@ -26,7 +29,6 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.scheduler import Scheduler
-from kschedx.explain.forecasts.scale_up import ReplayAutoscaler, ScaleUp, with_events
 from kschedx.explain.forecasts.what_if import (
     NOTHING,
     PreemptionSummary,
@@ -35,13 +37,12 @@ from kschedx.explain.forecasts.what_if import (
     summarize,
 )
 from kschedx.explain.leads.actors import Actor, find_actor
-from kschedx.explain.needs import Need
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.explain.rejections.funnel import Funnel, NodeGroup, changes_funnel, funnel_of
 from kschedx.explain.remark import Causes
 from kschedx.explain.reported.agreement import Agreement, Replayed, compare
 from kschedx.explain.reported.gaps import Gap
-from kschedx.explain.reported.placement import Nomination, Placement, StartProgress
+from kschedx.explain.reported.placement import Nomination, Placement
 from kschedx.explain.resources.requests import resource_request
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.explain.situation import (

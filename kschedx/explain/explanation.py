@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from kschedx.api.published import Facts, Hidden, NodeNames, published
 from kschedx.api.record import Record, field, replace
 from kschedx.api.words import few_names
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.names import workload_name
 from kschedx.cluster.pools import Pool
 from kschedx.cluster.references import PodReference
@@ -17,7 +18,6 @@ from kschedx.cluster.workload import WorkloadState
 from kschedx.engine.attempt import UNKNOWN_SCORING
 from kschedx.engine.traces import NodeTrace, Verdict
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.scale_up import ScaleUp
 from kschedx.explain.forecasts.what_if import NOTHING, PreemptionSummary, WhatIf
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.rejections.also_blocked import AlsoBlocked

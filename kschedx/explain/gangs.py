@@ -20,6 +20,7 @@ from kschedx.api.words import (
 )
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.names import relative_name
+from kschedx.cluster.needs import RETRY_SECONDS
 from kschedx.cluster.statements import text_of
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
@@ -34,7 +35,6 @@ from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS
 from kschedx.explain.leads.lead import Lead
-from kschedx.explain.needs import RETRY_SECONDS
 from kschedx.explain.rejections.blockers import Blocker, ReportedCause, blockers
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.rejections.funnel_rows import group_sentence, name_or_count, phrase

@@ -15,6 +15,7 @@ from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import begin_sentence
 from kschedx.api.workloads.workload import Scalable, Workload
 from kschedx.cluster.names import object_key, object_name
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.statements import Sentence, Statement, as_statement
 from kschedx.cluster.surroundings import own_objects
 from kschedx.explain.diagnoses.common_steps import wait_step
@@ -34,7 +35,6 @@ from kschedx.explain.leads.comparisons import compared, similar_object
 from kschedx.explain.leads.lead import Certainty, Lead
 from kschedx.explain.leads.waits import general_needs
 from kschedx.explain.leads.warnings import node_not_ready, reported_faults
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.reported.preempted import preempted_sentences
 from kschedx.explain.second_cause import short_clause
 from kschedx.fixes.edits.edit import Approach, Edits

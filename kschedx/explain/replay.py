@@ -7,19 +7,20 @@ from kschedx.api.caching import cached_for_last
 from kschedx.api.node import Node
 from kschedx.api.pod import MIRROR, Pod
 from kschedx.api.record import Record, replace
+from kschedx.autoscalers.scale_up import ReplayAutoscaler
 from kschedx.cluster.attachments import Attached, attached_elsewhere, find_attachments
 from kschedx.cluster.device_claims import with_claims
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import TerminatingPod
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence, plain_evidence
-from kschedx.explain.forecasts.scale_up import ReplayAutoscaler
 from kschedx.explain.forecasts.what_if import Outdated, what_if
 from kschedx.explain.rejections.also_blocked import also_blocked
 from kschedx.explain.rejections.blockers import causes_of
@@ -27,7 +28,6 @@ from kschedx.explain.rejections.node_report import PodOnNode, evictions_on, node
 from kschedx.explain.reported.placement import (
     Nomination,
     Placement,
-    StartProgress,
     kubelet_waits,
     terminating_victims,
 )
@@ -153,7 +153,7 @@ def _placement(view: PodView, cluster: ClusterView, scheduler: Scheduler | None)
         verdicts = scheduler.rules(fresh, without).drift_on(without.nodes[name])
     except CycleError as error:
         return unknown(str(error))
-    certain = [verdict for verdict in verdicts if verdict.outcome is not Outcome.NOT_CHECKED]
+    certain = [verdict for verdict in verdicts if verdict.outcome is not FilterResult.NOT_CHECKED]
     if verdicts and not certain:
         return unknown(causes_of(verdicts)[0].message)
     return replace(placement, drift=causes_of(certain))

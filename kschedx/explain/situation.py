@@ -8,7 +8,7 @@ from kschedx.cluster.kube_gangs import gang_of
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import NOT_CHECKED, Cause, Outcome
+from kschedx.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.engine.causes.claims import StorageExhausted
 from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.never_tried import SchedulerNotServed, SchedulingGated
@@ -145,7 +145,7 @@ def _classify_tried(
         return Situation.NOT_CHECKED if undecided else Situation.FITS_NOW
     if nomination is not None and nomination.victims and not nomination.then:
         return Situation.WAITING_FOR_TERMINATING
-    if attempt.outcome is Outcome.NOT_CHECKED:
+    if attempt.outcome is FilterResult.NOT_CHECKED:
         return Situation.NOT_CHECKED
     return None if attempt.prefilter is None else Situation.REJECTED_BEFORE_NODES
 

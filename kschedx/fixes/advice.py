@@ -9,6 +9,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import agree, as_sentence, best_names, few_names
 from kschedx.cluster.names import top_workload_name
+from kschedx.cluster.operators import Operated, find_object, operator_of_pod
 from kschedx.cluster.ownership import pod_owner_kind, template_owner
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
@@ -32,7 +33,6 @@ from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.placement import ChangeHostPort
 from kschedx.fixes.fix import Effect, Fix, Fixes, steps
 from kschedx.fixes.lasting import Lasting, make_lasting, template_source, with_deletion
-from kschedx.fixes.owners import Operated, find_object, operator_of_pod
 from kschedx.fixes.prices import Restart, eviction_sentences, group_clause, restart_of
 from kschedx.fixes.recreation import recreatable, written_spec
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME

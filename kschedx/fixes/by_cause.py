@@ -23,6 +23,7 @@ from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.node_kinds import has_addresses_for, is_made_by_provider, is_serverless
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.operators import followers_of
 from kschedx.cluster.ownership import (
     is_one_per_node,
     ordinal,
@@ -90,7 +91,6 @@ from kschedx.fixes.edits.resources import (
     LowerRequest,
     largest_request,
 )
-from kschedx.fixes.owners import followers_of
 
 _MAX_DELETED_PODS: Final = 3
 _MAX_CONTAINERS: Final = 10

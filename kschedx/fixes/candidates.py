@@ -23,7 +23,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import purpose_of
 from kschedx.engine.attempt import Attempt, Preemption
-from kschedx.engine.causes.cause import NOT_CHECKED, Cause, Outcome
+from kschedx.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.engine.causes.claims import ClaimNotBound, ClaimNotFound
 from kschedx.engine.causes.devices import DeviceClassNotFound, NoDevices, SelectorFailed
 from kschedx.engine.causes.neighbours import NoPodToBeNear, PodToBeApartFrom
@@ -190,7 +190,7 @@ def _per_node(
                 opening = (
                     edits
                     for edits, cause in zip(options, _causes(trace), strict=True)
-                    if cause.outcome is not Outcome.UNSCHEDULABLE
+                    if cause.outcome is not FilterResult.UNSCHEDULABLE
                 )
                 yield from filter(
                     None, [_merge_edits(tuple(edits[0] for edits in opening if edits))]

@@ -12,6 +12,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, as_sentence, join_names
 from kschedx.api.workloads.job import CronJob
 from kschedx.cluster.attachments import unattachable_nodes
+from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.statements import StatementKind
 from kschedx.cluster.views import ClusterView
@@ -21,7 +22,6 @@ from kschedx.fixes.edits.added_nodes import AddedNodes
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, PodEdit, Step
 from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.owners import find_object
 from kschedx.fixes.prices import Dip
 from kschedx.snapshot.unknown_fields import has_placeholder
 

@@ -25,6 +25,7 @@ from kschedx.cluster.node_kinds import INCIDENTAL_LABELS
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.operated.places import Place
 from kschedx.cluster.operated.pod_requests import memory_refusal
+from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import is_one_per_node, pods_of, template_owner
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
@@ -47,7 +48,6 @@ from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.edits.resources import LowerOverhead, LowerPodRequest, LowerRequest
 from kschedx.fixes.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.fixes.new_nodes import can_set_label
-from kschedx.fixes.owners import operator_of_pod
 from kschedx.fixes.prices import group_clause
 
 if TYPE_CHECKING:

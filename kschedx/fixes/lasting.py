@@ -15,6 +15,17 @@ from kschedx.api.record import Record, replace
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.operated.pod_sets import REQUIRED, with_value
+from kschedx.cluster.operators import (
+    Operated,
+    deliverer,
+    find_object,
+    operator_of,
+    operator_of_pod,
+    operators_of_pod,
+    part_of,
+    pause_of,
+    whole_resource,
+)
 from kschedx.cluster.ownership import controllers, template_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.template_differences import node_rules
@@ -38,17 +49,6 @@ from kschedx.fixes.edits.edit import KUBELET, Edit, PodEdit, Step, Wording
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.operator_jobs import RecreateJob
-from kschedx.fixes.owners import (
-    Operated,
-    deliverer,
-    find_object,
-    operator_of,
-    operator_of_pod,
-    operators_of_pod,
-    part_of,
-    pause_of,
-    whole_resource,
-)
 from kschedx.fixes.resource_fields import ResourceFields
 from kschedx.fixes.resource_patch import changed_settings, resource_patch
 from kschedx.fixes.resource_rules import stated_rules

@@ -19,6 +19,7 @@ from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.mutations.new_pod import next_pod_of
+from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import (
     Owner,
@@ -32,7 +33,6 @@ from kschedx.cluster.pod_creation import refusals
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import next_quota_refusals
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.owners import operator_of_pod
 from kschedx.fixes.prices import group_clause
 from kschedx.snapshot.admission.admit import Admission
 

@@ -12,7 +12,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.candidates import suspects
@@ -61,7 +61,7 @@ class MoveProblem(Record):
         for group in self.attempt.grouped.alike if self.attempt.prefilter is None else ():
             causes = group.example.causes
             by_pods = (
-                cause.outcome is Outcome.UNSCHEDULABLE or isinstance(cause, NoDevices)
+                cause.outcome is FilterResult.UNSCHEDULABLE or isinstance(cause, NoDevices)
                 for cause in causes
             )
             if causes and all(by_pods):

@@ -19,7 +19,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.rules import Rules
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.candidates import is_affinity_partner
@@ -360,7 +360,7 @@ class MoveSearch:
 
     def _winners(self, pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
         attempt = quick_attempt(pod, cluster, self._scheduler)
-        return attempt.winners if attempt.outcome is Outcome.FITS else ()
+        return attempt.winners if attempt.outcome is FilterResult.FITS else ()
 
     def _with_waiting_placed(self, state: _State, node: str) -> _State:
         """Let the waiting pods take the freed node, those of others first."""

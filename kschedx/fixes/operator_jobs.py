@@ -5,13 +5,13 @@ from typing import ClassVar, Self
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.cluster.claims import claim_name
+from kschedx.cluster.operators import Operated, operator_of_pod
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.compared_operators import COMPARED, Additions
 from kschedx.ecosystem.operators import MAY_NEED_DELETION
 from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, Step, Wording
-from kschedx.fixes.owners import Operated, operator_of_pod
 from kschedx.fixes.recreation import still_waits
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -19,7 +19,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.restart_groups import stopped_with
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import NOT_CHECKED, Outcome
+from kschedx.engine.causes.cause import NOT_CHECKED, FilterResult
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.candidates import candidates, deletion_candidates, is_fixable, only_cordoned
 from kschedx.fixes.edits.added_nodes import AddNode
@@ -306,7 +306,7 @@ class _PodProblem(FixProblem[Trial]):
         raised = any(isinstance(edit, RaisePriority) for edit in edits)
         preempts = raised or (self._may_preempt and all(isinstance(e, _OPENS_NODE) for e in edits))
         attempt = self._attempt(cluster.view(pod), cluster, dry_runs=preempts)
-        if attempt.winners and attempt.outcome is Outcome.FITS:
+        if attempt.winners and attempt.outcome is FilterResult.FITS:
             if unattachable_nodes(pod, attempt.winners, cluster):
                 return None
             placed = self.scheduler.bind(attempt.pod, cluster, attempt.winners[0])

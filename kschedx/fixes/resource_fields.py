@@ -11,10 +11,10 @@ from kschedx.api.record import Record, replace
 from kschedx.cluster.operated.places import places_of
 from kschedx.cluster.operated.pod_sets import PodSet, pod_set, with_value
 from kschedx.cluster.operated.run_pods import STAGES, Stage
+from kschedx.cluster.operators import Operated, followers_of, part_of, whole_resource
 from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
 from kschedx.ecosystem.operators import CONTAINERS, INIT_CONTAINERS, REPLICAS, RESOURCES
 from kschedx.fixes.diffs import changed_keys
-from kschedx.fixes.owners import Operated, followers_of, part_of, whole_resource
 from kschedx.snapshot.custom_resources import TYPES, CustomResource, key_of_items, value_at
 from kschedx.snapshot.files.field_path import FieldPath, Where
 from kschedx.snapshot.snapshot import Snapshot

@@ -4,6 +4,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.cluster.operated.places import Place, places_of
 from kschedx.cluster.operated.pod_sets import NODE_TERMS, pod_set, with_value, zone_requirement
+from kschedx.cluster.operators import Operated, operator_of_pod, part_of, whole_resource
 from kschedx.cluster.ownership import controllers
 from kschedx.cluster.template_differences import (
     PlacementRule,
@@ -13,7 +14,6 @@ from kschedx.cluster.template_differences import (
 )
 from kschedx.ecosystem.operator_pods import COMPARED_PODS, OWN_SELECTORS, POD_RULES, PodRules
 from kschedx.ecosystem.operators import NODE_AFFINITY, POD_SPEC, SELECTOR
-from kschedx.fixes.owners import Operated, operator_of_pod, part_of, whole_resource
 from kschedx.snapshot.custom_resources import CustomResource, steps_of
 from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.snapshot import Snapshot

@@ -39,10 +39,10 @@ from kschedx.gate.targets import (
     only_grows,
     workloads_of,
 )
+from kschedx.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.simulate.scenarios.rollout.rollout import change_and_delete
+from kschedx.simulate.rollout import change_and_delete
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot import kinds

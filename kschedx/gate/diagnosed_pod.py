@@ -10,7 +10,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.statements import text_of
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.foreign_rules import tell_added_rules
@@ -72,7 +72,7 @@ class DiagnosedPod(Record, dict=True):
         attempt = self.attempt
         if attempt.held is not None or attempt.error:
             return ""
-        if attempt.winners or attempt.outcome is Outcome.NOT_CHECKED:
+        if attempt.winners or attempt.outcome is FilterResult.NOT_CHECKED:
             return self.reason or "not decided"
         return ""
 

@@ -22,9 +22,9 @@ from kschedx.gate.findings import Finding, Suspect
 from kschedx.gate.rollouts import Simulate, first_full_fix, is_certain_to_roll, stuck_fields
 from kschedx.gate.suspects import STRATEGY
 from kschedx.gate.targets import CHANGED, SAME, CheckTarget, strategy_of
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.autoscaler import scale_up, why_scale_up_is_unknown
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 

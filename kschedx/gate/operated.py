@@ -24,11 +24,11 @@ from kschedx.cluster.operated.places import Place
 from kschedx.cluster.operated.pod_requests import invalid_fields, refused_request
 from kschedx.cluster.operated.pod_sets import PodSet
 from kschedx.cluster.operated.run_pods import STAGES, Stage, overcommitted_machine
+from kschedx.cluster.operators import Operated, operators_of_pod
 from kschedx.cluster.ownership import Owner, controllers
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.operators import NO_SCALE_DOWN, SPREAD, Scalar
 from kschedx.ecosystem.pod_replacement import PARTS
-from kschedx.fixes.owners import Operated, operators_of_pod
 from kschedx.gate.findings import Change
 from kschedx.gate.pod_set_change import (
     changed_fields,

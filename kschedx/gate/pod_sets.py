@@ -14,9 +14,9 @@ from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations, pin_to_nod
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.operated.places import Place, places_of
 from kschedx.cluster.operated.pod_sets import PodSet, placement_in, pod_set
+from kschedx.cluster.operators import Operated, whole_resource
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.ecosystem.operators import STORAGE_NODES
-from kschedx.fixes.owners import Operated, whole_resource
 from kschedx.snapshot.custom_resources import TYPES, CustomResource
 from kschedx.snapshot.snapshot import Snapshot
 

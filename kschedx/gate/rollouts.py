@@ -14,8 +14,8 @@ from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Suspect
 from kschedx.gate.suspects import STRATEGY
 from kschedx.gate.targets import CHANGED, SAME, CheckTarget, changes_only_images, workloads_of
-from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
+from kschedx.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.snapshot.admission.apply import CHANGED_FIELDS
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -16,8 +16,8 @@ from kschedx.reports.preempt import PreemptReport
 from kschedx.reports.report import Report
 from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.reports.why import WhyReport
-from kschedx.simulate.scenarios.drain.report import DrainOutcome
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.drain.report import DrainOutcome
+from kschedx.scenarios.rollout.report import RolloutOutcome
 
 _GROUPS: Final = {
     GroupState.STARTS: "right",

@@ -8,9 +8,9 @@ from kschedx.cluster.clock import format_duration
 from kschedx.cluster.pools import Pool
 from kschedx.fixes.fix import Fix, fix_by_number
 from kschedx.reports.report import SimulationReport
+from kschedx.scenarios.drain.report import DrainOutcome, DrainRun
+from kschedx.scenarios.rollout.report import Search
 from kschedx.simulate.controllers.facts import Basis
-from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
-from kschedx.simulate.scenarios.rollout.report import Search
 
 _FEW_NODES: Final = 2
 """Up to this number of nodes, the headline does not name their pool."""

@@ -18,7 +18,7 @@ from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.references import PodReference, seconds_between
 from kschedx.engine.attempt import Attempt, Preemption
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.traces import NodeTrace
 from kschedx.explain.diagnoses.scheduler.undecided import quoted_error
@@ -483,7 +483,7 @@ def preempt_report(
         unknown_fields=attempt.unknown_fields,
         scheduler_message=attempt.message,
         error=attempt.error if preemption is None else "",
-        not_checked=preemption is None and attempt.outcome is Outcome.NOT_CHECKED,
+        not_checked=preemption is None and attempt.outcome is FilterResult.NOT_CHECKED,
         enabled=dry_run.enabled,
         eligible=dry_run.eligible,
         ineligible_reason=dry_run.ineligible_reason,

@@ -11,8 +11,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix, fix_by_number
 from kschedx.gate.findings import Suspect
 from kschedx.reports.report import Report, SimulationReport
-from kschedx.simulate.controllers.facts import Basis, StrategyStep
-from kschedx.simulate.scenarios.rollout.report import (
+from kschedx.scenarios.rollout.report import (
     ArrivalSearch,
     FailedEdits,
     KeyEvent,
@@ -23,6 +22,7 @@ from kschedx.simulate.scenarios.rollout.report import (
     Search,
     TimelineEntry,
 )
+from kschedx.simulate.controllers.facts import Basis, StrategyStep
 
 CANNOT_SIMULATE: Final = "kschedx cannot simulate such a rollout"
 _VERDICTS: Final = {

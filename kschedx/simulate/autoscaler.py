@@ -15,14 +15,14 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.clock import Seconds
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
-from kschedx.explain.forecasts.scale_up import ScaleUp
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.simulate import nodes
-from kschedx.simulate.broken_actors import Failure
+from kschedx.simulate.actors import Failure
 from kschedx.simulate.control_plane import Autoscaling
 from kschedx.simulate.events import AUTOSCALER
 from kschedx.simulate.live_pod import LivePod

@@ -10,7 +10,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
@@ -43,7 +43,7 @@ def node_to_take(world: World, live: LivePod) -> str:
     possible = (
         name
         for group in attempt.grouped.alike
-        if all(cause.outcome is Outcome.NOT_CHECKED for cause in group.example.causes)
+        if all(cause.outcome is FilterResult.NOT_CHECKED for cause in group.example.causes)
         for name in group.causes
     )
     return min(world.taken_by_undecided.intersection(possible), default="")

@@ -16,7 +16,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.simulate.broken_actors import BrokenActors
+from kschedx.simulate.actors import Actors
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.refusals import Refusals
 from kschedx.snapshot.snapshot import Snapshot
@@ -80,7 +80,7 @@ class ControlPlane:
         self.autoscaling = autoscaling
         self.others = others
         self.refusals = refusals or Refusals(Snapshot({}), server)
-        self.actors = BrokenActors(Snapshot({}), scheduler, server)
+        self.actors = Actors()
         """What is wrong with the real cluster's controllers, autoscalers and provisioners."""
         self.decisions = scheduler.decisions()
         self.views = SharedViews(scheduler.accounting)

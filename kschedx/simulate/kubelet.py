@@ -10,9 +10,9 @@ from kschedx.api.node import NO_EXECUTE
 from kschedx.api.pod import FAILED, SUCCEEDED
 from kschedx.api.quantity import show_each
 from kschedx.cluster.host_ports import ports_overlap
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.simulate.controllers.persistent_volumes import provisioners_of
 from kschedx.simulate.events import ARRIVES, ATTACHED, GONE, STARTED, STOPPED
 from kschedx.simulate.live_pod import LivePod

@@ -19,11 +19,11 @@ from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.accounting import Accounting
+from kschedx.cluster.operators import Operated, operator_of_pod, whole_resource
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
 from kschedx.ecosystem.pod_replacement import UNLISTED, Replacement, replacement_of
-from kschedx.fixes.owners import Operated, operator_of_pod, whole_resource
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot

@@ -5,12 +5,12 @@ from collections.abc import Callable, Iterable, Mapping
 
 from kschedx.api.pod import PodSpec
 from kschedx.cluster.attachments import Attached, attached_elsewhere
+from kschedx.cluster.needs import RETRY_SECONDS
 from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.readiness import why_not_ready
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS
-from kschedx.explain.needs import RETRY_SECONDS
-from kschedx.explain.reported.placement import StartProgress
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.store import ObjectStore
 

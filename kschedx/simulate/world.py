@@ -21,6 +21,7 @@ from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import release_devices, with_claims
+from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
@@ -30,7 +31,6 @@ from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.devices import DeviceClaimPending
 from kschedx.engine.queue import Change, PodEvent
 from kschedx.engine.traces import Verdict
-from kschedx.explain.needs import NeedKind
 from kschedx.simulate.admission import SimulatedAdmission
 from kschedx.simulate.attachments import Attachments
 from kschedx.simulate.backoff import BlockedControllers

@@ -11,7 +11,7 @@ from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.core import ConfigMap
 from kschedx.api.node import Node
 from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers, node_groups
-from kschedx.explain.forecasts.scale_up import ScaleUp
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.builders import RELEASE, cluster, node, pod
 

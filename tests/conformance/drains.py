@@ -19,15 +19,15 @@ from kschedx.api.release import parse_release
 from kschedx.api.selectors import EVERYTHING, parse_selector_text
 from kschedx.cli.options import parse_duration
 from kschedx.cluster.clock import Timing
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
-from kschedx.simulate.scenarios.drain.maintenance import (
+from kschedx.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod
+from kschedx.scenarios.drain.maintenance import (
     Maintenance,
     NodeReturn,
     Replacement,
     SimulatedMaintenance,
 )
+from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.simulate.live_pod import LivePod
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.loading import snapshot_from_objects

@@ -15,9 +15,9 @@ import msgspec
 
 from kschedx.api.release import parse_release
 from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
-from kschedx.explain.forecasts.scale_up import ScaleUp
 from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.judges.kube_scheduler.blank_node import BLANK

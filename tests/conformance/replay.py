@@ -16,7 +16,7 @@ from kschedx.api.release import Release, parse_release
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import FilterFailed, Outcome
+from kschedx.engine.causes.cause import FilterFailed, FilterResult
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.traces import Verdict
 from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
@@ -95,10 +95,10 @@ def _device(chosen: ChosenDevice) -> str:
 
 
 _CODES = {
-    Outcome.FITS: "Success",
-    Outcome.UNSCHEDULABLE: "Unschedulable",
-    Outcome.UNRESOLVABLE: "UnschedulableAndUnresolvable",
-    Outcome.NOT_CHECKED: "NotChecked",
+    FilterResult.FITS: "Success",
+    FilterResult.UNSCHEDULABLE: "Unschedulable",
+    FilterResult.UNRESOLVABLE: "UnschedulableAndUnresolvable",
+    FilterResult.NOT_CHECKED: "NotChecked",
 }
 
 

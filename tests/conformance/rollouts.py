@@ -23,10 +23,10 @@ from kschedx.api.record import replace
 from kschedx.api.release import parse_release
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
+from kschedx.scenarios.rollout.change import rollables
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.rollout.change import rollables
-from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout
+from kschedx.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.loading import snapshot_from_objects

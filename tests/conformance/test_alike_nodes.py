@@ -9,7 +9,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.release import parse_release
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.plugin import CycleError
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.conformance.replay import Case
@@ -42,7 +42,7 @@ def test_grouped_results_equal_those_of_single_nodes(family):
 
         assert list(grouped.items()) == single, case.id
         assert list(grouped.causes.items()) == [(name, trace.causes) for name, trace in single]
-        for outcome in Outcome:
+        for outcome in FilterResult:
             names = tuple(name for name, trace in single if trace.outcome is outcome)
             assert grouped.with_outcome(outcome) == names
         compared += 1

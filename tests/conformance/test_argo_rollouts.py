@@ -6,8 +6,8 @@ import msgspec
 import pytest
 
 from kschedx.api.pod import PodTemplate
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.rollout.description import describe
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from tests.conformance.argo_rollouts import verdict
 from tests.judges.kube_scheduler.compare import lines
 from tests.simulate.argo_clusters import rollout

@@ -13,8 +13,8 @@ import pytest
 from kschedx.api.record import replace
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.simulate.scenarios.drain.description import describe
-from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.scenarios.drain.description import describe
+from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
 from tests.conformance.drains import maintenance_of
 from tests.conformance.test_drains import records
 

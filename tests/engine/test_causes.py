@@ -2,7 +2,13 @@
 
 import pytest
 
-from kschedx.engine.causes.cause import Cause, FilterFailed, NotModelled, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import (
+    Cause,
+    FilterFailed,
+    FilterResult,
+    NotModelled,
+    SnapshotLacks,
+)
 from kschedx.engine.causes.claims import (
     BindingModeNotSet,
     BoundVolumeMissing,
@@ -461,7 +467,7 @@ def test_every_cause_is_in_the_table() -> None:
     assert {type(cause) for cause, *_ in CASES} == EVERY_CAUSE
 
 
-OTHERS = {SnapshotLacks: Outcome.NOT_CHECKED, NotModelled: Outcome.NOT_CHECKED}
+OTHERS = {SnapshotLacks: FilterResult.NOT_CHECKED, NotModelled: FilterResult.NOT_CHECKED}
 EVICTIONS_HELP = {
     TooManyPods,
     HostPortTaken,
@@ -480,7 +486,7 @@ EVICTIONS_HELP = {
 def test_each_cause_has_the_expected_outcome() -> None:
     """InsufficientResource knows for itself."""
     expected = {
-        kind: Outcome.UNSCHEDULABLE if kind in EVICTIONS_HELP else Outcome.UNRESOLVABLE
+        kind: FilterResult.UNSCHEDULABLE if kind in EVICTIONS_HELP else FilterResult.UNRESOLVABLE
         for kind in EVERY_CAUSE - {InsufficientResource}
     }
     outcomes = {type(cause): cause.outcome for cause, *_ in CASES}

@@ -15,9 +15,9 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.plugin import FilterPlugin, Prepared
+from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.kube import profile
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from tests.simulate.clusters import cluster, node, options, pod, stateful_set, workload
 
 

@@ -13,7 +13,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult
 from kschedx.engine.scheduler import Scheduler
 from kschedx.engine.traces import NodeTrace, Verdict
 
@@ -37,7 +37,7 @@ class SeatTaken(Cause):
     """Another pod has the node."""
 
     code: ClassVar[str] = "seat-taken"
-    default_outcome: ClassVar[Outcome] = Outcome.UNSCHEDULABLE
+    default_outcome: ClassVar[FilterResult] = FilterResult.UNSCHEDULABLE
     pod: str
 
     def sentence(self) -> str:

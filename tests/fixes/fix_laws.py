@@ -22,7 +22,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import CONTROL_PLANE
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult
 from kschedx.engine.causes.claims import ClaimNotBound, ClaimNotFound
 from kschedx.fixes.by_cause import missing_labels
 from kschedx.fixes.edits.added_nodes import AddNode
@@ -95,7 +95,7 @@ class Asked:
         self.scheduler = KubeScheduler(RELEASE, KubeConfiguration())
         self.attempt = self.scheduler.attempt(view, self.cluster)
         self.pending = (
-            self.attempt.outcome > Outcome.NOT_CHECKED
+            self.attempt.outcome > FilterResult.NOT_CHECKED
             and self.attempt.held is None
             and not self.attempt.error
             and all(isinstance(reason, ClaimNotBound | ClaimNotFound) for reason in self.rejection)
@@ -117,7 +117,7 @@ class Asked:
         """Whether the pod gets a node by this edit alone."""
         pod, cluster = edit.apply(self.view.pod, self.cluster)
         attempt = self.place(cluster.view(pod), cluster)
-        return bool(attempt.winners) and attempt.outcome is Outcome.FITS
+        return bool(attempt.winners) and attempt.outcome is FilterResult.FITS
 
 
 def drawn(seed: str, few: int | None = None) -> Iterator[Asked]:

@@ -11,16 +11,16 @@ from kschedx.api.release import NEWEST
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.clock import format_time
 from kschedx.engine.queue import Seconds
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.scenarios.rollout.description import describe
+from kschedx.scenarios.rollout.policies import Hold, Reserve
+from kschedx.scenarios.rollout.report import RolloutRun
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.factory import ENGINES, release_of
 from kschedx.schedulers.legacy.policy import DEFAULT_PRIORITIES, OPTIONAL_PRIORITIES, PREDICATES
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import explore
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
-from kschedx.simulate.scenarios.rollout.report import RolloutRun
-from kschedx.simulate.scenarios.rollout.rollout import Rollout
+from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy
 from tests.loading import load
 

@@ -7,11 +7,11 @@ import pytest
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.record import replace
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.simulate.controllers.facts import Basis
-from kschedx.simulate.scenarios.rollout.change import (
+from kschedx.scenarios.rollout.change import (
     with_restart_annotation,
 )
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, Search
+from kschedx.scenarios.rollout.report import RolloutOutcome, Search
+from kschedx.simulate.controllers.facts import Basis
 from tests.simulate.clusters import (
     choice,
     cluster,

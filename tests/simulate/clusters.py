@@ -13,17 +13,17 @@ from kschedx.answers.upgrade_target import find_workload
 from kschedx.api.release import parse_release
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
-from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
-from kschedx.simulate.scenarios.drain.maintenance import (
+from kschedx.scenarios.drain.kubectl import DrainOptions
+from kschedx.scenarios.drain.maintenance import (
     Maintenance,
     Replacement,
     SimulatedMaintenance,
 )
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
-from kschedx.simulate.scenarios.rollout.rollout import Rollout, SimulatedRollout
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.scenarios.rollout.policies import Hold, Reserve
+from kschedx.schedulers.kube.cycle import KubeScheduler
+from kschedx.simulate.orders import Choices
+from kschedx.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane

@@ -11,7 +11,7 @@ from kschedx.api.workloads.leaderworkerset import (
     TEMPLATE_REVISION_LABEL,
     WORKER_INDEX_LABEL,
 )
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.simulate.rollout import SimulatedRollout
 from tests.simulate.clusters import Raw, pod, spec, stateful_set
 
 _KRUISE = "apps.kruise.io"

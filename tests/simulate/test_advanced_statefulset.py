@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.cluster.ownership import Owner
-from kschedx.simulate.scenarios.rollout.change import with_requests
+from kschedx.scenarios.rollout.change import with_requests
 from tests.simulate.clusters import (
     cluster,
     drained,

@@ -7,9 +7,9 @@ import pytest
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.answers.upgrade_list import simulate_all
 from kschedx.api.record import replace
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.scenarios.rollout.description import describe
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     Raw,

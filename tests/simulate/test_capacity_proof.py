@@ -3,10 +3,10 @@
 from hypothesis import assume, given
 
 from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.new_pods import extra_pods
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.scenarios.rollout.new_pods import extra_pods
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.conftest import conditional_law

@@ -16,8 +16,8 @@ import pytest
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.kruise import REPLACES_EARLY_LABEL, STATE_LABEL
+from kschedx.scenarios.rollout.change import with_image, with_replicas, with_requests
 from kschedx.simulate.controllers.cloneset import CountedPod, count_updates, plan_of
-from kschedx.simulate.scenarios.rollout.change import with_image, with_replicas, with_requests
 from tests.simulate.clusters import (
     choice,
     cluster,

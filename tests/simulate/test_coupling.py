@@ -12,13 +12,13 @@ from hypothesis import strategies as st
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.release import Release
 from kschedx.engine.scheduler import Decisions
+from kschedx.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
-from kschedx.simulate.scenarios.rollout.rollout import Rollout
+from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane

@@ -8,7 +8,7 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.simulate import simulation
 from kschedx.simulate.controllers import daemonset
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, cluster, daemon_set, node, places, rolled, workload
 

@@ -14,12 +14,12 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.decision import Decision, node_counts_by_cause, rejecting_plugins
 from kschedx.engine.scheduler import Decisions, Scheduler
+from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.schedulers.kube.queue import SchedulingQueue
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.rollout import Rollout
+from kschedx.simulate.rollout import Rollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import POLICIES, TIMING, cluster, pod, scheduler, workload
 from tests.simulate.test_laws import CPUS, clusters

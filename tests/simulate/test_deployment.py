@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     Raw,

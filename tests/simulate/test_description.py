@@ -1,13 +1,13 @@
 """The description of a simulated rollout: evictions, duration, and who holds the room."""
 
 from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.simulate.scenarios.rollout.change import (
+from kschedx.scenarios.rollout.change import (
     with_replicas,
     with_requests,
     with_restart_annotation,
 )
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
+from kschedx.scenarios.rollout.description import describe
+from kschedx.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from tests.simulate.clusters import (
     choice,
     cluster,

@@ -6,8 +6,8 @@ import pytest
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.simulate.scenarios.rollout.change import with_replicas, with_requests
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.scenarios.rollout.change import with_replicas, with_requests
+from kschedx.simulate.rollout import SimulatedRollout
 from tests.simulate.clusters import (
     Raw,
     budget,

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.cluster.budgets import health
 from kschedx.cluster.ownership import replicas_of
-from kschedx.simulate.scenarios.drain.maintenance import NodeReturn, Replacement
+from kschedx.scenarios.drain.maintenance import NodeReturn, Replacement
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, budget, cluster, deployment, drained, node, stateful_set
 

@@ -11,8 +11,8 @@ from hypothesis import strategies as st
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.render.json import render_json
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (

@@ -6,8 +6,8 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY
 from kschedx.api.workloads.strategy import RolloutLimits
+from kschedx.scenarios.rollout.change import rollables, with_requests
 from kschedx.simulate.controllers.leaderworkerset import wanted_groups
-from kschedx.simulate.scenarios.rollout.change import rollables, with_requests
 from tests.simulate.clusters import budget, choice, cluster, drained, node, places, rolled, workload
 from tests.simulate.custom_workloads import leader_worker_set, steps_of
 

@@ -3,7 +3,7 @@
 from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
-from kschedx.simulate.scenarios.rollout.change import with_image
+from kschedx.scenarios.rollout.change import with_image
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import cluster, daemon_set, node, pod, rolled, stateful_set, workload
 

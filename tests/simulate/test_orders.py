@@ -5,9 +5,9 @@ from typing import Any
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api import work
 from kschedx.reports.upgrade import RolloutReport
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.orders import Choices, explore
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     choice,

@@ -7,15 +7,15 @@ import pytest
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.cluster.clock import Timing
-from kschedx.simulate.scenarios.rollout.change import (
+from kschedx.scenarios.rollout.change import (
     with_replicas,
     with_requests,
     with_restart_annotation,
 )
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.policies import Hold, Reserve
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.scenarios.rollout.description import describe
+from kschedx.scenarios.rollout.policies import Hold, Reserve
+from kschedx.scenarios.rollout.report import RolloutOutcome
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (

@@ -4,10 +4,10 @@ from typing import Any
 
 import pytest
 
+from kschedx.scenarios.rollout.change import with_replicas, with_restart_annotation
+from kschedx.scenarios.rollout.description import describe
 from kschedx.simulate.controllers.controller import MissedDeadline
-from kschedx.simulate.scenarios.rollout.change import with_replicas, with_restart_annotation
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.simulate.rollout import SimulatedRollout
 from tests.simulate.clusters import cluster, deployment, node, rolled, stateful_set, workload
 
 FULL = (node("n1"), node("n2"))

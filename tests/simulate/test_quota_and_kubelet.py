@@ -5,9 +5,9 @@ from typing import Any
 import pytest
 
 from kschedx.api.pod import Pod
+from kschedx.scenarios.rollout.change import with_requests
+from kschedx.scenarios.rollout.description import describe
 from kschedx.simulate import kubelet
-from kschedx.simulate.scenarios.rollout.change import with_requests
-from kschedx.simulate.scenarios.rollout.description import describe
 from tests.builders import control_plane
 from tests.simulate.clusters import (
     Raw,

@@ -14,7 +14,7 @@ from kschedx.fixes.harm import harm, rollout_harm
 from kschedx.render.text.page import Style
 from kschedx.render.text.upgrade import render_upgrade
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.simulate.scenarios.rollout.change import with_requests, with_restart_annotation
+from kschedx.scenarios.rollout.change import with_requests, with_restart_annotation
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     choice,

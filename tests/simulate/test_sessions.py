@@ -5,10 +5,10 @@ from typing import Any
 from kschedx.answers.setup import Setup, set_up
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.reports.upgrade import RolloutReport
+from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.schedulers.volcano.configuration import parse_text
 from kschedx.schedulers.volcano.scheduler import VolcanoScheduler
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
 from tests.simulate.clusters import (
     Raw,
     cluster,

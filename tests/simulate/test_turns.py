@@ -1,7 +1,7 @@
 """Which of several equal pods goes first."""
 
 from kschedx.simulate.orders import Choices, explore
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     Raw,

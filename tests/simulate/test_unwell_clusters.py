@@ -12,7 +12,7 @@ from kschedx.api.karpenter import READY_CONDITIONS
 from kschedx.api.record import replace
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
+from kschedx.scenarios.drain.kubectl import DrainOptions
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     TIMING,

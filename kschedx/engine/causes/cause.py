@@ -11,7 +11,7 @@ from kschedx.api.published import Hidden
 from kschedx.api.record import Record
 
 
-class Outcome(enum.IntEnum):
+class FilterResult(enum.IntEnum):
     """The result of a filter rule for a pod on a node. Values are ordered from best to worst.
 
     NOT_CHECKED means that the result is unknown, which does not count as a fit.
@@ -29,10 +29,10 @@ class Outcome(enum.IntEnum):
 
 
 # For code that runs for every node: Python 3.11 takes long to find a member of an enum.
-FITS: Final = Outcome.FITS
-NOT_CHECKED: Final = Outcome.NOT_CHECKED
-UNSCHEDULABLE: Final = Outcome.UNSCHEDULABLE
-UNRESOLVABLE: Final = Outcome.UNRESOLVABLE
+FITS: Final = FilterResult.FITS
+NOT_CHECKED: Final = FilterResult.NOT_CHECKED
+UNSCHEDULABLE: Final = FilterResult.UNSCHEDULABLE
+UNRESOLVABLE: Final = FilterResult.UNRESOLVABLE
 
 
 class Cause(Record):
@@ -43,14 +43,14 @@ class Cause(Record):
     """
 
     code: ClassVar[str]
-    default_outcome: ClassVar[Outcome] = Outcome.UNRESOLVABLE
+    default_outcome: ClassVar[FilterResult] = FilterResult.UNRESOLVABLE
     fixed_sentence: ClassVar[str]
     """The `sentence`, if it needs only the fields. {queue} stands for the field of that name."""
     has_detail: ClassVar[bool] = True
     """Whether `detail` adds anything to `subject`."""
 
     @property
-    def outcome(self) -> Outcome:
+    def outcome(self) -> FilterResult:
         return self.default_outcome
 
     def sentence(self) -> str:
@@ -144,7 +144,7 @@ class SnapshotLacks(Cause):
     """The snapshot lacks a kind of object that a scheduling rule needs."""
 
     code = "snapshot-lacks"
-    default_outcome = Outcome.NOT_CHECKED
+    default_outcome = FilterResult.NOT_CHECKED
     has_detail = False
     kind: str
     what: str = ""
@@ -189,7 +189,7 @@ class NotModelled(Cause):
     """The pod is subject to a scheduling rule that kschedx does not model."""
 
     code = "not-modelled"
-    default_outcome = Outcome.NOT_CHECKED
+    default_outcome = FilterResult.NOT_CHECKED
     fixed_sentence = "{what} is not modelled"
     has_detail = False
     what: str

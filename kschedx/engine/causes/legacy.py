@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult
 
 _COMPLAINTS: Final = {
     "Ready": "is not ready",
@@ -63,7 +63,7 @@ class ServiceElsewhere(Cause):
     """
 
     code = "service-elsewhere"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     labels: tuple[tuple[str, str], ...]
     """The labels that the node must have, as (key, value) pairs."""
     partner: str

@@ -4,7 +4,7 @@ from typing import Any
 
 from kschedx.api.published import Hidden
 from kschedx.api.words import format_count
-from kschedx.engine.causes.cause import Cause, CompoundCause, Outcome, introduced
+from kschedx.engine.causes.cause import Cause, CompoundCause, FilterResult, introduced
 
 
 class AffinityUnreadable(CompoundCause):
@@ -75,7 +75,7 @@ class PodToBeApartFrom(CompoundCause):
     """The pending pod's anti-affinity matches pods in the node's topology domain."""
 
     code = "pod-to-be-apart-from"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     topology_key: str
     domain: str
     """The node's topology domain, which is its value for the topology key."""
@@ -100,7 +100,7 @@ class RepelledByPod(Cause):
     """A running pod's anti-affinity keeps the pending pod out of the node's topology domain."""
 
     code = "repelled-by-pod"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     topology_key: str
     domain: str
     """The node's topology domain, which is its value for the topology key."""
@@ -142,7 +142,7 @@ class SkewTooLarge(Cause):
     """Placing the pod on the node would exceed the maxSkew of a topology spread constraint."""
 
     code = "spread-skew"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     topology_key: str
     domain: str
     """The node's topology domain, which is its value for the topology key."""

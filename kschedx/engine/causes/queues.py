@@ -3,7 +3,7 @@
 from kschedx.api.quantity import show_each
 from kschedx.api.record import Record
 from kschedx.api.words import agree, format_count, join_names
-from kschedx.engine.causes.cause import Cause, CompoundCause, Outcome
+from kschedx.engine.causes.cause import Cause, CompoundCause, FilterResult
 
 
 class Shortage(Record):
@@ -106,7 +106,7 @@ class BeyondDeserved(CompoundCause):
     """Scheduling the pod would make its queue use more than its fair share (`deserved`)."""
 
     code = "beyond-deserved"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     queue: str
     shortages: tuple[Shortage, ...]
     at_most: bool = False
@@ -124,7 +124,7 @@ class ClusterFull(CompoundCause):
     """
 
     code = "cluster-full"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     shortages: tuple[Shortage, ...]
     """The resources that are too scarce in the cluster for the pod.
 
@@ -139,7 +139,7 @@ class QueueOverused(Cause):
     """The queue already uses its full share of every resource, so its PodGroups are skipped."""
 
     code = "queue-overused"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     fixed_sentence = "queue {queue} already has its share of every resource"
     queue: str
 
@@ -175,7 +175,7 @@ class GroupIncomplete(Cause):
     """The pod fits a node, but too few pods of its PodGroup fit for the group to start."""
 
     code = "group-incomplete"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     group: str
     placed: int
     """The number of pods in the PodGroup that are running or have been assigned a node."""
@@ -190,7 +190,7 @@ class OtherMemberFailed(Cause):
     """The scheduler did not try the pod, because another pod of its PodGroup failed first."""
 
     code = "other-member-failed"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     members: tuple[str, ...]
     """The group's pods ("namespace/name") that fit no node."""
 
@@ -202,6 +202,6 @@ class RoomNotFreeYet(Cause):
     """The pod waits for terminating pods to release their resources on a node."""
 
     code = "room-not-free-yet"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     fixed_sentence = "waits for pods that leave node {node}"
     node: str

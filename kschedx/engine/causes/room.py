@@ -6,7 +6,7 @@ from kschedx.api.quantity import show_each
 from kschedx.api.storage import READ_WRITE_ONCE_POD
 from kschedx.api.words import format_count
 from kschedx.cluster.host_ports import EVERY_ADDRESS
-from kschedx.engine.causes.cause import UNRESOLVABLE, UNSCHEDULABLE, Cause, Outcome
+from kschedx.engine.causes.cause import UNRESOLVABLE, UNSCHEDULABLE, Cause, FilterResult
 
 
 class InsufficientResource(Cause):
@@ -30,7 +30,7 @@ class InsufficientResource(Cause):
     """
 
     @property
-    def outcome(self) -> Outcome:
+    def outcome(self) -> FilterResult:
         return UNSCHEDULABLE if self.preemptible else UNRESOLVABLE
 
     def sentence(self) -> str:
@@ -59,7 +59,7 @@ class TooManyPods(Cause):
     """The node already runs its maximum number of pods."""
 
     code = "too-many-pods"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     pods: int
     allocatable: int
 
@@ -81,7 +81,7 @@ class HostPortTaken(Cause):
     """A pod on the node uses a host port that this pod needs."""
 
     code = "host-port-taken"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     port: int
     protocol: str
     host_ip: str
@@ -117,7 +117,7 @@ class DiskInUse(Cause):
     """
 
     code = "disk-in-use"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     disk: str
     """The disk's volume type and name, such as "gcePersistentDisk data"."""
     pod: str
@@ -137,7 +137,7 @@ class ClaimInUse(Cause):
     """Another pod already uses a ReadWriteOncePod claim that the pending pod needs."""
 
     code = "claim-in-use"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     claim: str
     """The PersistentVolumeClaim's "namespace/name"."""
     pods: tuple[str, ...]
@@ -160,7 +160,7 @@ class VolumeLimitReached(Cause):
     """Attaching the pod's volumes would exceed the driver's volume limit on the node."""
 
     code = "volume-limit-reached"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     driver: str
     attached: int
     """The number of the driver's volumes that are attached to the node."""
@@ -193,7 +193,7 @@ class DriverNotInstalled(Cause):
     """
 
     code = "csi-driver-not-installed"
-    default_outcome = Outcome.UNSCHEDULABLE
+    default_outcome = FilterResult.UNSCHEDULABLE
     has_detail = False
     drivers: tuple[str, ...]
     """Sorted names of the missing drivers; the real scheduler reports only one of them."""

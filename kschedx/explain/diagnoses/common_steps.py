@@ -6,6 +6,7 @@ from typing import Final
 from kschedx.api.quantity import PODS
 from kschedx.api.words import agree, capitalized
 from kschedx.cluster.events import latest_event
+from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import workload_kind
 from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.explain.evidence import Evidence
@@ -16,7 +17,6 @@ from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import delete_command, describe_command, kubectl
 from kschedx.fixes.edits.edit import Approach, Edit
 from kschedx.fixes.edits.manual import ManualStep, reading_step
-from kschedx.fixes.owners import operator_of_pod
 from kschedx.fixes.recreation import recreate_command
 
 _NEEDS_NO_STEP: Final = (

@@ -9,12 +9,12 @@ from itertools import islice
 from typing import ClassVar, Generic, Self, TypeVar
 
 from kschedx.api.record import Record
+from kschedx.cluster.needs import Need
 from kschedx.cluster.statements import Origin, Sentence
 from kschedx.explain.diagnoses.common_steps import last_resort_steps
 from kschedx.explain.diagnoses.foreign_rules import ForeignRule, foreign_rules
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import default_outlook
-from kschedx.explain.needs import Need
 from kschedx.explain.remark import Remark
 from kschedx.explain.second_cause import Repair, repair_by, repair_of_claims, repair_of_nodes
 from kschedx.explain.situation import Situation

@@ -9,6 +9,7 @@ from kschedx.api.words import agree, best_names, format_count, noun_and_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.names import domain_word
+from kschedx.cluster.needs import RETRY_SECONDS, Need
 from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes import neighbours, room
 from kschedx.engine.causes.cause import Cause
@@ -27,7 +28,6 @@ from kschedx.explain.diagnoses.storage.claims import out_of_reach
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import name_pods, why_no_preemption
 from kschedx.explain.leads.waits import finalizer_needs
-from kschedx.explain.needs import RETRY_SECONDS, Need
 from kschedx.explain.rejections.funnel_rows import group_sentence, node_sentences
 from kschedx.explain.situation import FITS_NO_NODE, Situation
 from kschedx.fixes.commands import kubectl

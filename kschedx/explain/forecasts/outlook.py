@@ -15,6 +15,7 @@ from kschedx.api.words import (
     noun_and_names,
 )
 from kschedx.cluster.clock import format_age
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.engine.causes.devices import NoDevices
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.what_if import (
@@ -23,7 +24,6 @@ from kschedx.explain.forecasts.what_if import (
     PreemptionVerdict,
     may_recover,
 )
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.rejections.blockers import is_cordon
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.situation import Situation

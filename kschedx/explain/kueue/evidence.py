@@ -13,6 +13,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.words import few_names
+from kschedx.autoscalers.scale_up import ReplayAutoscaler
 from kschedx.cluster.clock import Calendar, format_duration
 from kschedx.cluster.device_claims import with_claims
 from kschedx.cluster.mutations.new_pod import admit_pod
@@ -23,7 +24,6 @@ from kschedx.engine.decision import decision_of
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.forecasts.scale_up import ReplayAutoscaler
 from kschedx.explain.kueue.owners import Queued, QueuedIndex
 from kschedx.kueue.replay import replay_admission
 from kschedx.kueue.results import (

@@ -21,6 +21,7 @@ from kschedx.api.record import replace
 from kschedx.api.words import agree, as_sentence, capitalized, few_names, format_count
 from kschedx.api.work import Allowance, SearchKind, stop_if_out_of_work
 from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.operators import deliverer
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.units import Unit
@@ -32,7 +33,6 @@ from kschedx.fixes.commands import compact_json, kubectl, patch_command
 from kschedx.fixes.diffs import Diff, diff_of
 from kschedx.fixes.edits.edit import Cost, Edit, Step
 from kschedx.fixes.fix import Fix, Fixes
-from kschedx.fixes.owners import deliverer
 from kschedx.kueue.results import FlavorLabels, FlavorTaint, Obstacle, QuotaInUse, Slot
 from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.kinds import BY_TYPE

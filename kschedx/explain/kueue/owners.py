@@ -12,10 +12,10 @@ from kschedx.api.record import Record, cached_property
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Workload, is_suspended
+from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import Owner, owner_of, pods_by_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.ecosystem.kueue_integrations import Integration, integration_of
-from kschedx.fixes.owners import find_object
 from kschedx.kueue.requests import wanted_counts
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -15,6 +15,7 @@ from kschedx.api.pod import SUCCEEDED, Pod
 from kschedx.api.record import Record, replace
 from kschedx.cluster.daemon_pods import DaemonNodes
 from kschedx.cluster.health import fault_of
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.programs import (
     COMMON_WORDS,
@@ -30,7 +31,6 @@ from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.actors import KnownActor, known_actor
 from kschedx.ecosystem.event_phrases import Meaning, phrases_in
 from kschedx.explain.leads.lead import Certainty
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.snapshot.managed_fields import writers_of
 from kschedx.snapshot.snapshot import Snapshot
 

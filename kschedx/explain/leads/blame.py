@@ -19,17 +19,17 @@ from kschedx.cluster.health import (
     fault_of,
     missing_machines,
 )
+from kschedx.cluster.needs import DUTIES, RETRY_SECONDS, NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.programs import Program
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.statements import Origin, Sentence, Statement, as_statement
 from kschedx.ecosystem.actors import KnownActor
 from kschedx.explain.diagnoses.common_steps import advise_waiting
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.actors import Actor, ActorState
 from kschedx.explain.leads.lead import Certainty, Lead
-from kschedx.explain.needs import DUTIES, RETRY_SECONDS, NeedKind
-from kschedx.explain.reported.placement import StartProgress
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import describe_command, kschedx, kubectl, log_command

@@ -16,6 +16,8 @@ from kschedx.api.words import agree, as_sentence, capitalized, few_names, format
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, PodOwner, Templated, Workload
 from kschedx.cluster.names import object_key, object_name
+from kschedx.cluster.needs import Need
+from kschedx.cluster.operators import operator_of, operator_of_pod, pause_of, whole_resource
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import Owner, ordinal, owner_of, pods_by_owner, pods_of
 from kschedx.cluster.programs import programs_of
@@ -30,6 +32,7 @@ from kschedx.cluster.revisions import (
     template_changes,
     template_facts,
 )
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS
 from kschedx.ecosystem.pod_replacement import REPLACEMENTS
@@ -37,13 +40,10 @@ from kschedx.explain.diagnoses.common_steps import edit_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.lead import Certainty, Lead
-from kschedx.explain.needs import Need
-from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import delete_command, describe_command, kubectl
 from kschedx.fixes.edits.corrections import CorrectValue, UndoRollout
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.owners import operator_of, operator_of_pod, pause_of, whole_resource
 
 _PLACEMENT: Final = lazy_compile(
     r"\bresources\.|hostPort|claimName|ClassName|^(nodeSelector|affinity|tolerations|topology|schedul)"

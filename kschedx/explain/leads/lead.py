@@ -6,8 +6,8 @@ import enum
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
+from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.statements import Origin, Sentence, Statement, StatementKind
-from kschedx.explain.needs import NeedKind
 from kschedx.fixes.edits.manual import ManualStep
 
 

@@ -10,6 +10,7 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.cluster.accounting import is_extended
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.ecosystem.actors import KNOWN_ACTORS
 from kschedx.ecosystem.node_groups import GROUP_LABELS
@@ -24,7 +25,6 @@ from kschedx.engine.causes.placement import (
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.traces import AlikeNodes
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.situation import LACKS_A_NODE, Situation
 
 _RESERVES: Final = lazy_compile(

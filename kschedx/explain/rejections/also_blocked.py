@@ -13,7 +13,7 @@ from kschedx.api.words import agree, all_nodes, format_count, join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes import claims, devices
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection
 from kschedx.explain.rejections.blockers import (
@@ -167,8 +167,8 @@ def also_blocked(
     grouped, combinations = blockers({trace.node: trace for trace in traces})
     return replace(
         next_up,
-        feasible=tuple(trace.node for trace in traces if trace.outcome is Outcome.FITS),
-        refusing_count=sum(trace.outcome > Outcome.NOT_CHECKED for trace in traces),
+        feasible=tuple(trace.node for trace in traces if trace.outcome is FilterResult.FITS),
+        refusing_count=sum(trace.outcome > FilterResult.NOT_CHECKED for trace in traces),
         blockers=grouped,
         combinations=combinations,
         nodes=node_results(traces, {}, pod, cluster) if with_nodes else (),

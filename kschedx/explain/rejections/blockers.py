@@ -17,7 +17,7 @@ from kschedx.api.words import format_count, join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, NodeScore
-from kschedx.engine.causes.cause import NOT_CHECKED, Cause, Outcome
+from kschedx.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.placement import NodeCordoned, NodesNotSatisfying, UntoleratedTaint
 from kschedx.engine.traces import AlikeNodes, NodeTrace, Traces, Verdict
@@ -34,7 +34,7 @@ class ReportedCause(Record):
     subject: str
     """A short label for the cause; nodes with the same code and subject are grouped."""
     message: str
-    outcome: Outcome
+    outcome: FilterResult
     """Whether evictions might remove this cause ("unschedulable") or cannot ("unresolvable")."""
     facts: Facts = field(default_factory=dict)
     """The numbers and names in the message. Cpu is in millicores, all else in whole units."""
@@ -199,7 +199,7 @@ def blockers(
     traces = Traces.of(results)
     by_group = [_causes(group.example) for group in traces.alike]
     merged = _merged_subjects(by_group)
-    only_evictable = {Outcome.UNSCHEDULABLE}
+    only_evictable = {FilterResult.UNSCHEDULABLE}
     for group, group_causes in zip(traces.alike, by_group, strict=True):
         causes = [(_key(cause, merged), plugin, cause) for plugin, cause in group_causes]
         # A rule that could not be checked does not make a certain cause less important.

@@ -11,7 +11,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Preemption
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import HypotheticalRules
 from kschedx.engine.traces import Verdict
@@ -139,7 +139,10 @@ def _rules(
     return tuple(rules)
 
 
-_RESULTS: Final = {Outcome.FITS: RuleResult.PASSES, Outcome.NOT_CHECKED: RuleResult.NOT_CHECKED}
+_RESULTS: Final = {
+    FilterResult.FITS: RuleResult.PASSES,
+    FilterResult.NOT_CHECKED: RuleResult.NOT_CHECKED,
+}
 
 
 def evictions_on(node: str, preemption: Preemption | None) -> tuple[str, tuple[Victim, ...]]:

@@ -16,7 +16,7 @@ from kschedx.api.record import Record
 from kschedx.api.words import join_names
 from kschedx.ecosystem.scheduler_reasons import REWORDED
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.never_tried import SchedulerNotServed
 
 
@@ -69,7 +69,7 @@ class Replayed(Record):
     @classmethod
     def of(cls, attempt: Attempt, *, has_what_if_changes: bool = False) -> Self:
         held = attempt.held.causes if attempt.held is not None else ()
-        is_unchecked = attempt.outcome is Outcome.NOT_CHECKED
+        is_unchecked = attempt.outcome is FilterResult.NOT_CHECKED
         return cls(
             attempt.message,
             attempt.winners,

@@ -13,6 +13,7 @@ from kschedx.api.similar import meant_name
 from kschedx.api.words import capitalized, few_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.names import object_name
+from kschedx.cluster.operators import deliverer, operator_of
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.revisions import previous_revision, revision_number, template_of_revision
@@ -21,7 +22,6 @@ from kschedx.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
 from kschedx.ecosystem.taints import purpose_of
 from kschedx.fixes.commands import helm_rollback, kubectl
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Step, W, Wording
-from kschedx.fixes.owners import deliverer, operator_of
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Snapshot

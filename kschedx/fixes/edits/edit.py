@@ -14,13 +14,13 @@ from kschedx.api.words import agree, few_names
 from kschedx.api.workloads.workload import Templated
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import relative_name, workload_name
+from kschedx.cluster.operators import Operated
 from kschedx.cluster.ownership import template_owner, top_controller_of, workload_kind
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.template_differences import TemplateDifferences
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import ResourcePatch, patch_command
-from kschedx.fixes.owners import Operated
 from kschedx.fixes.recreation import recreatable, recreate_command, written_spec
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot

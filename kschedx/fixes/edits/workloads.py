@@ -12,6 +12,7 @@ from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.strategy import StrategyChange
 from kschedx.api.workloads.workload import Rollable, Scalable, Workload
 from kschedx.cluster.names import relative_name, workload_name
+from kschedx.cluster.operators import deliverer, operator_of_pod
 from kschedx.cluster.ownership import (
     Owner,
     controllers,
@@ -26,7 +27,6 @@ from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.gates import GATES
 from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, KeyedEdit, Step, W, Wording
-from kschedx.fixes.owners import deliverer, operator_of_pod
 
 
 class SetStrategy(Edit):

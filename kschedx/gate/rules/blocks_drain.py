@@ -21,13 +21,13 @@ from kschedx.gate.findings import Finding, Severity, Suspect, part_of
 from kschedx.gate.rules.rule import CheckContext, CheckRule
 from kschedx.gate.suspects import BUDGET_LIMIT, at
 from kschedx.gate.targets import CHANGED, SAME, CheckTarget
-from kschedx.simulate.scenarios.drain.description import describe
-from kschedx.simulate.scenarios.drain.kubectl import DrainOptions
-from kschedx.simulate.scenarios.drain.maintenance import Maintenance
-from kschedx.simulate.scenarios.drain.report import BlockedPod, DrainOutcome, DrainRun
-from kschedx.simulate.scenarios.drain.risks import may_be_lifted
-from kschedx.simulate.scenarios.drain.story import DrainTeller
-from kschedx.simulate.scenarios.story import Story
+from kschedx.scenarios.drain.description import describe
+from kschedx.scenarios.drain.kubectl import DrainOptions
+from kschedx.scenarios.drain.maintenance import Maintenance
+from kschedx.scenarios.drain.report import BlockedPod, DrainOutcome, DrainRun
+from kschedx.scenarios.drain.risks import may_be_lifted
+from kschedx.scenarios.drain.story import DrainTeller
+from kschedx.scenarios.story import Story
 from kschedx.snapshot.snapshot import key_of
 
 MAX_DRAINED_NODES: Final = 10

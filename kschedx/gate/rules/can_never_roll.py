@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.rollout.report import RolloutOutcome
 
 
 class CanNeverRoll(CheckRule):

@@ -21,7 +21,7 @@ from kschedx.gate.refusals import refused_fields
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.gate.targets import CHANGED, CheckTarget
 from kschedx.gate.volcano_jobs import JobOutcome
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.rollout.report import RolloutOutcome
 
 _CREATED_BY_OPERATOR: Final = "only an operator knows the pods of a custom resource"
 _CLASS_FIELDS: Final = {"PriorityClass": "priorityClassName", "RuntimeClass": "runtimeClassName"}

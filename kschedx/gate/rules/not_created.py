@@ -122,7 +122,7 @@ class PodsNotCreated(CheckRule):
 
 
 def _fixes(target: CheckTarget, applied: Applied) -> tuple[Fix, ...]:
-    from kschedx.simulate.scenarios.refused import RefusalProblem
+    from kschedx.scenarios.refused import RefusalProblem
 
     assert target.workload is not None
     owner = recorded_for(target, applied.before)

@@ -9,8 +9,8 @@ from kschedx.gate import suspects
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.scenarios.story import broken_budgets
 from kschedx.simulate.events import SimulationEvent
-from kschedx.simulate.scenarios.story import broken_budgets
 
 
 class Preempts(CheckRule):

@@ -10,7 +10,7 @@ from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.next_rollout import NEXT_ROLLOUT
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.gate.targets import CHANGED, SAME
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.admission.admit import Admission
 
 _SURGE: Final = (

@@ -8,8 +8,8 @@ from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.rollouts import Simulate
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
-from kschedx.simulate.scenarios.rollout.change import rollables
-from kschedx.simulate.scenarios.rollout.report import RolloutRun
+from kschedx.scenarios.rollout.change import rollables
+from kschedx.scenarios.rollout.report import RolloutRun
 
 
 class StealsSlot(CheckRule):

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from kschedx.explain.needs import NeedKind
+from kschedx.cluster.needs import NeedKind
 from kschedx.gate import suspects
 from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity

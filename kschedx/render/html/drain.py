@@ -8,7 +8,7 @@ from kschedx.render.html.lanes import Period, PeriodCollector, event_table, lane
 from kschedx.render.html.markup import Markup
 from kschedx.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.scenarios.drain.report import DrainRun
+from kschedx.scenarios.drain.report import DrainRun
 
 _MAX_ROWS: Final = 400
 _STATES: Final = {

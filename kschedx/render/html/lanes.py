@@ -10,8 +10,8 @@ from kschedx.api.words import format_count, join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.render.html.markup import Markup, concatenate, swatch, tag
 from kschedx.render.html.page import remainder, table
-from kschedx.simulate.scenarios.drain.report import DrainEvent
-from kschedx.simulate.scenarios.rollout.report import TimelineEntry
+from kschedx.scenarios.drain.report import DrainEvent
+from kschedx.scenarios.rollout.report import TimelineEntry
 
 _MAX_EVENTS: Final = 400
 _MAX_LANES: Final = 24

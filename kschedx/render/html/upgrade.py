@@ -11,7 +11,7 @@ from kschedx.render.html.lanes import Period, PeriodCollector, event_table, lane
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.page import bullets, page, paragraphs, section, table
 from kschedx.reports.upgrade import RolloutList, RolloutReport
-from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutRun
+from kschedx.scenarios.rollout.report import PolicyOutcome, RolloutRun
 
 
 def render_rollout(report: RolloutReport) -> str:

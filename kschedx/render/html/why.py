@@ -5,9 +5,9 @@ from typing import Final
 
 from kschedx.api.quantity import show
 from kschedx.api.words import few_names, format_count, join_names
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.clock import format_roughly
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
-from kschedx.explain.forecasts.scale_up import ScaleUp
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.rejections.node_report import PodOnNode
 from kschedx.explain.reported.recorded import RecordedMessage

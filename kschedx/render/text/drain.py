@@ -19,7 +19,7 @@ from kschedx.render.text.page import (
     write_sentences,
 )
 from kschedx.reports.drain import DrainReport
-from kschedx.simulate.scenarios.drain.report import BudgetUse
+from kschedx.scenarios.drain.report import BudgetUse
 
 _MAX_EVENTS: Final = 30
 _MAX_ROWS: Final = 20

@@ -22,7 +22,7 @@ from kschedx.render.text.page import (
     write_sentences,
 )
 from kschedx.reports.upgrade import RolloutList, RolloutReport
-from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutOutcome, TimelineEntry
+from kschedx.scenarios.rollout.report import PolicyOutcome, RolloutOutcome, TimelineEntry
 
 _MAX_EVENTS: Final = 40
 _MAX_ROWS: Final = 10

@@ -8,8 +8,8 @@ from rich.text import Text
 
 from kschedx.api.quantity import show
 from kschedx.api.words import Paragraph, agree, format_count, join_names
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.explain.explanation import Explanation
-from kschedx.explain.forecasts.scale_up import ScaleUp
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.explain.rejections.blockers import Blocker, Combination
 from kschedx.explain.rejections.node_report import PodOnNode

@@ -15,7 +15,7 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, Preemption, top_scorers
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.never_tried import SchedulerNotServed
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import CycleError, Reads
@@ -188,7 +188,10 @@ class KubeScheduler(PodByPodScheduler):
             return self._finish_unschedulable(attempt, filters, preempt(filters, cluster, {}))
         # The nominated node is tried first, even if PreFilters exclude it.
         nominated = cluster.nodes.get(pod.pod.status.nominated_node_name)
-        if nominated is not None and filters.outcome(filters.states, nominated) is Outcome.FITS:
+        if (
+            nominated is not None
+            and filters.outcome(filters.states, nominated) is FilterResult.FITS
+        ):
             attempt = replace(attempt, winners=(nominated.name,), by_nomination=True)
             return self._with_other_nodes(attempt, filters, cluster, every_rule=every_rule)
         traces = filters.traces(cluster, every=every_rule)
@@ -196,10 +199,12 @@ class KubeScheduler(PodByPodScheduler):
         nominated_trace = filters.trace(nominated, every=False) if nominated is not None else None
         if attempt.feasible:
             return self._score(attempt, profile, cluster)
-        if attempt.outcome is Outcome.NOT_CHECKED:
+        if attempt.outcome is FilterResult.NOT_CHECKED:
             return attempt
         narrowed_by = attempt.narrowed_by
-        outcomes = dict.fromkeys(traces.with_outcome(Outcome.UNSCHEDULABLE), Outcome.UNSCHEDULABLE)
+        outcomes = dict.fromkeys(
+            traces.with_outcome(FilterResult.UNSCHEDULABLE), FilterResult.UNSCHEDULABLE
+        )
         if nominated_trace is not None:
             traces = Traces.of({nominated_trace.node: nominated_trace, **traces})
             outcomes = {nominated_trace.node: nominated_trace.outcome, **outcomes}

@@ -17,7 +17,7 @@ from kschedx.cluster.indexes import PodsByNode
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult, NotModelled
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import SKIP, CycleError, FilterPlugin, NodeFilter, Prepared
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
@@ -95,9 +95,9 @@ class Filters(PluginRules):
             result = self._prepared[plugin.name] = plugin.prepare(self.pod, cluster)
             if result.rejects:
                 verdict = Verdict(plugin.name, result.rejects)
-                if verdict.outcome is Outcome.UNRESOLVABLE:
+                if verdict.outcome is FilterResult.UNRESOLVABLE:
                     return verdict
-                if verdict.outcome is Outcome.NOT_CHECKED:
+                if verdict.outcome is FilterResult.NOT_CHECKED:
                     self.not_checked += (verdict,)
                     self._prepared[plugin.name] = SKIP
                 else:

@@ -24,7 +24,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, best_candidates, unchecked_rules, with_rank
-from kschedx.engine.causes.cause import UNSCHEDULABLE, FilterFailed, Outcome
+from kschedx.engine.causes.cause import UNSCHEDULABLE, FilterFailed, FilterResult
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.traces import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
@@ -136,7 +136,9 @@ def _terminating_by_preemption(pod: PodView) -> bool:
     )
 
 
-def ineligible_cause(pod: PodView, cluster: ClusterView, outcomes: Mapping[str, Outcome]) -> str:
+def ineligible_cause(
+    pod: PodView, cluster: ClusterView, outcomes: Mapping[str, FilterResult]
+) -> str:
     """Return what keeps the pod from preempting others, in upstream's words, or "".
 
     `outcomes` is as for `preempt`. Upstream: PodEligibleToPreemptOthers.
@@ -144,7 +146,7 @@ def ineligible_cause(pod: PodView, cluster: ClusterView, outcomes: Mapping[str, 
     if pod.pod.spec.preemption_policy == PREEMPT_NEVER:
         return NEVER
     nominated = pod.pod.status.nominated_node_name
-    if outcomes.get(nominated, Outcome.UNRESOLVABLE) is Outcome.UNRESOLVABLE:
+    if outcomes.get(nominated, FilterResult.UNRESOLVABLE) is FilterResult.UNRESOLVABLE:
         return ""
     node = cluster.nodes.get(nominated)
     for other in node.pods if node is not None else ():
@@ -168,7 +170,7 @@ def dry_run(
     charge(Units.POD_REMOVED_IN_DRY_RUN * len(lower))
     states = filters.after(filters.states, node, removed=lower)
     trace = filters.trace_or_failure(states, view, every=True)
-    if trace.outcome > Outcome.NOT_CHECKED:
+    if trace.outcome > FilterResult.NOT_CHECKED:
         return trace
     outcome = filters.outcome(states, view)
     ordered = by_importance(lower, filters.profile.release)
@@ -180,7 +182,7 @@ def dry_run(
         fuller = view.with_pod(other)
         fuller_states = filters.after(states, node, added=(other,))
         fuller_outcome = filters.outcome(fuller_states, fuller)
-        if fuller_outcome <= Outcome.NOT_CHECKED:
+        if fuller_outcome <= FilterResult.NOT_CHECKED:
             view, states, outcome = fuller, fuller_states, fuller_outcome
             spared.append(other)
         else:
@@ -193,7 +195,7 @@ def dry_run(
     found = Candidate(node.name, tuple(victims), len(broken), tuple(spared), broken)
     if not filters.profile.release.since(38):
         found = replace(found, equivalent_pods=_equally_important(victims, spared))
-    if outcome is Outcome.NOT_CHECKED:
+    if outcome is FilterResult.NOT_CHECKED:
         found = replace(
             found, not_checked=unchecked_rules(filters.trace_with(states, view, every=True))
         )
@@ -239,7 +241,7 @@ def _may_outrank(best: Candidate, filters: Filters, node: NodeView) -> bool:
 def preempt(
     filters: Filters,
     cluster: ClusterView,
-    outcomes: Mapping[str, Outcome],
+    outcomes: Mapping[str, FilterResult],
     make: DryRun = dry_run,
     *,
     with_ties: bool = True,

@@ -14,7 +14,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.decision import Decision, sort_by_count
 from kschedx.engine.traces import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
@@ -22,13 +22,13 @@ from kschedx.schedulers.kube.preemption import DryRunBudgets, dry_run
 
 Nominated = Mapping[str, Sequence[PodView]]
 """Nominated pods by node name."""
-_Rejection = tuple[str, frozenset[str], Outcome]
+_Rejection = tuple[str, frozenset[str], FilterResult]
 """Why a node rejects a pod, as (plugin name, subjects of the causes, filter outcome).
 
 A subject is the short label of a cause, such as "insufficient cpu".
 """
 Prepare = Callable[[PodView, ClusterView], Filters]
-_FITS: Final[_Rejection] = "", frozenset(), Outcome.FITS
+_FITS: Final[_Rejection] = "", frozenset(), FilterResult.FITS
 _MAX_CACHED_STATES: Final = 8
 """For how many states of the other filters, such as counts by zone, dry runs are kept."""
 MAX_CACHED_VIEWS: Final = 2048
@@ -62,7 +62,7 @@ class Rejections:
         self.not_checked: set[str] = set()
         """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
         self._by_node: dict[str, _Rejection] = {}
-        self.outcomes: dict[str, Outcome] = {}
+        self.outcomes: dict[str, FilterResult] = {}
         """The nodes on which preemption could help, as `preempt` takes them."""
         self._by_view: dict[Hashable, _Rejection] = {}
         """Cached filter results by NodeView, together with its nominated pods if it has any.
@@ -108,7 +108,7 @@ class Rejections:
                 rejection = known[key] = _rejection_in(filters.trace(node, every=False))
             if self._by_node.get(node.name) != rejection:
                 self._record(node.name, rejection)
-            elif rejection[2] is Outcome.UNSCHEDULABLE:
+            elif rejection[2] is FilterResult.UNSCHEDULABLE:
                 self.with_preemption = None
 
     def completed_by(self, filters: Filters, cluster: ClusterView) -> Rejections:
@@ -141,11 +141,11 @@ class Rejections:
 
     def _record(self, name: str, rejection: _Rejection) -> None:
         self._forget(name)
-        if rejection[2] > Outcome.NOT_CHECKED:
+        if rejection[2] > FilterResult.NOT_CHECKED:
             self._by_node[name] = rejection
             self._totals[rejection] += 1
-            if rejection[2] is Outcome.UNSCHEDULABLE:
-                self.outcomes[name] = Outcome.UNSCHEDULABLE
+            if rejection[2] is FilterResult.UNSCHEDULABLE:
+                self.outcomes[name] = FilterResult.UNSCHEDULABLE
         else:
             self.fits.add(name)
             if rejection is not _FITS:

@@ -12,7 +12,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, Preemption, Scores, top_scorers
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.never_tried import SchedulerNotServed
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.queue import Rank
@@ -100,7 +100,7 @@ class LegacyScheduler(PodByPodScheduler):
             return _fail(attempt, errors[0], join_errors(map(error_in, errors)))
         if attempt.feasible:
             return self._score(attempt, cluster)
-        if attempt.outcome is Outcome.NOT_CHECKED:
+        if attempt.outcome is FilterResult.NOT_CHECKED:
             return attempt
         per_node = (
             [text for verdict in verdicts for text in texts_of(verdict)] for verdicts in reported

@@ -22,7 +22,7 @@ from kschedx.engine.candidates import (
     unchecked_rules,
     with_rank,
 )
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult
 from kschedx.engine.causes.legacy import UnhealthyNode
 from kschedx.engine.causes.neighbours import AffinityLabelMissing, NoPodToBeNear
 from kschedx.engine.traces import NodeTrace
@@ -49,7 +49,7 @@ def might_help(cause: Cause) -> bool:
     """
     if isinstance(cause, UnhealthyNode):
         return cause.condition not in _UNRESOLVABLE_CONDITIONS
-    return cause.outcome <= Outcome.UNSCHEDULABLE or isinstance(
+    return cause.outcome <= FilterResult.UNSCHEDULABLE or isinstance(
         cause, AffinityLabelMissing | NoPodToBeNear
     )
 
@@ -144,7 +144,7 @@ def dry_run(
     if not lower:
         return None
     view, states = node.without(lower), predicates.after(predicates.states, node, removed=lower)
-    if predicates.outcome(states, view) > Outcome.NOT_CHECKED:
+    if predicates.outcome(states, view) > FilterResult.NOT_CHECKED:
         return predicates.trace_with(states, view, every=True)
     ordered = go_sorted(lower, lambda pod: -pod.priority)
     violated = {pod.key: budgets.violations(pod) for pod in ordered}
@@ -154,7 +154,7 @@ def dry_run(
     for other in sorted(ordered, key=lambda pod: not violated[pod.key]):
         fuller = view.with_pod(other)
         fuller_states = predicates.after(states, node, added=(other,))
-        if predicates.outcome(fuller_states, fuller) > Outcome.NOT_CHECKED:
+        if predicates.outcome(fuller_states, fuller) > FilterResult.NOT_CHECKED:
             victims.append(other)
         else:
             view, states = fuller, fuller_states

@@ -11,7 +11,7 @@ from kschedx.api.record import replace
 from kschedx.cluster.indexes import PodsByNode
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult, NotModelled
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
 from kschedx.engine.traces import NodeTrace, Verdict
 from kschedx.schedulers.legacy.policy import ResolvedPolicy
@@ -37,7 +37,7 @@ class PredicateRules(PluginRules):
         self.policy = policy
         problem = unusable_claim(pod, cluster.snapshot)
         verdict = Verdict("", (problem,)) if problem is not None else None
-        known = verdict is not None and verdict.outcome > Outcome.NOT_CHECKED
+        known = verdict is not None and verdict.outcome > FilterResult.NOT_CHECKED
         self.rejection = verdict if known else None
         self.not_checked = (
             *(Verdict(e.name, (NotModelled(e.name),)) for e in policy.extenders if e.filters),
@@ -72,7 +72,7 @@ class PredicateRules(PluginRules):
         alwaysCheckAllPredicates.
         """
         if self.policy.always_check_all_predicates:
-            return [v for v in trace.verdicts if v.outcome > Outcome.NOT_CHECKED]
+            return [v for v in trace.verdicts if v.outcome > FilterResult.NOT_CHECKED]
         return () if trace.first is None else (trace.first,)
 
     def causes(self, trace: NodeTrace) -> Iterable[Cause]:

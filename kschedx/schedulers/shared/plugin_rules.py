@@ -14,7 +14,7 @@ from kschedx.api.work import Units, charge
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import FITS, NOT_CHECKED, UNRESOLVABLE, FilterFailed, Outcome
+from kschedx.engine.causes.cause import FITS, NOT_CHECKED, UNRESOLVABLE, FilterFailed, FilterResult
 from kschedx.engine.plugin import CycleError, FilterPlugin, NodeFilter
 from kschedx.engine.rules import Rules
 from kschedx.engine.traces import NodeTrace, Traces, TracesBuilder, Verdict
@@ -176,7 +176,7 @@ class PluginRules(Rules):
             for cause in plugin.filter(state, node)
         )
 
-    def outcome(self, states: States, node: NodeView) -> Outcome:
+    def outcome(self, states: States, node: NodeView) -> FilterResult:
         """Run the filters on a node and return only the outcome, without the reasons."""
         held = self._with_nominated_pods(node, states)
         with_nominated = FITS if held is None else self._first_outcome(held[1], held[0])
@@ -184,7 +184,7 @@ class PluginRules(Rules):
             return with_nominated
         return max(with_nominated, self._first_outcome(states, node))
 
-    def _first_outcome(self, states: States, node: NodeView) -> Outcome:
+    def _first_outcome(self, states: States, node: NodeView) -> FilterResult:
         """Run the filters up to the first rejection and return the outcome.
 
         A plugin error counts as a rejection, as it does in upstream's dry runs.

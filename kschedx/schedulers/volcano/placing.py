@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import partial
 
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.traces import NodeTrace, Verdict
@@ -140,7 +140,7 @@ def fits_future_idle(session: Session, task: Task) -> Mapping[str, bool]:
 
 def unresolvable(verdicts: Iterable[Verdict]) -> bool:
     """Return whether any verdict is a rejection that eviction cannot resolve."""
-    return any(verdict.outcome is Outcome.UNRESOLVABLE for verdict in verdicts)
+    return any(verdict.outcome is FilterResult.UNRESOLVABLE for verdict in verdicts)
 
 
 def best_node(session: Session, task: Task, nodes: Sequence[NodeInfo]) -> NodeInfo | None:

@@ -15,7 +15,7 @@ from kschedx.api.volcano import Queue
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.work import Units, charge
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult
 from kschedx.engine.traces import Verdict
 from kschedx.schedulers.volcano.configuration import VolcanoConfiguration
 from kschedx.schedulers.volcano.heap import Heap
@@ -293,7 +293,7 @@ class Session(SessionState):
         hopeless = {
             name
             for name, trace in known.traces.items()
-            if any(verdict.outcome is Outcome.UNRESOLVABLE for verdict in trace.verdicts)
+            if any(verdict.outcome is FilterResult.UNRESOLVABLE for verdict in trace.verdicts)
         }
         return [node for name, node in self.nodes.items() if name not in hopeless]
 

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 import yaml
 
+from kschedx.cluster.needs import NeedKind
 from kschedx.ecosystem.actors import known_actor
 from kschedx.explain.kueue.sentences import KUEUE as REPLAYED_KUEUE
-from kschedx.explain.needs import NeedKind
 from tests.explain.leads import incidents
 from tests.explain.leads.incidents import (
     AUTOSCALED,

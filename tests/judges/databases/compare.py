@@ -10,10 +10,10 @@ from pathlib import Path
 from kschedx.api.json_patch import patched
 from kschedx.api.release import parse_release
 from kschedx.gate.delivery import ManifestChange, plan_delivery
+from kschedx.scenarios.rollout.description import describe
+from kschedx.scenarios.rollout.report import RolloutRun
 from kschedx.schedulers.kube.cycle import KubeScheduler
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.report import RolloutRun
-from kschedx.simulate.scenarios.rollout.rollout import Rollout
+from kschedx.simulate.rollout import Rollout
 from kschedx.snapshot.files.manifests import parse_manifests
 from tests.builders import control_plane
 from tests.conformance.rollouts import every_order

@@ -14,9 +14,9 @@ from kschedx.api.release import Release
 from kschedx.gate.delivery import ManifestChange
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
+from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
-from kschedx.simulate.scenarios.rollout.change import with_restart_annotation
 from tests.builders import node, pod, snapshot
 from tests.gate.sets import manifests, workload
 from tests.simulate.clusters import cluster, stateful_set

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from kschedx.api.workloads.deployment import Deployment
+from kschedx.cluster.operators import deliverer
 from kschedx.ecosystem.top_owners import PUBLIC_OWNERS
-from kschedx.fixes.owners import deliverer
 from kschedx.snapshot.files.save import encode_snapshot
 from kschedx.snapshot.redact.redact import Redaction
 from tests.builders import pod, snapshot

@@ -9,6 +9,8 @@ from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
 from kschedx.api.record import Record, replace
+from kschedx.autoscalers.scale_up import Obstacle, ScaleUp
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_kinds import has_addresses_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node, workload_kind
@@ -25,8 +27,6 @@ from kschedx.explain.diagnoses.capacity.lacks_room import (
 from kschedx.explain.diagnoses.common_steps import wait_step
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import default_outlook
-from kschedx.explain.forecasts.scale_up import Obstacle, ScaleUp
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, amount_fact, remark
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.fixes.commands import describe_command, kubectl

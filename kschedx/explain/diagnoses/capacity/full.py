@@ -10,6 +10,7 @@ from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.api.words import MAX_NAMES_LISTED, agree, few_names, format_count, join_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.clock import format_age
+from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.actors import known_actor
@@ -35,7 +36,6 @@ from kschedx.explain.forecasts.outlook import (
     why_by_hand,
 )
 from kschedx.explain.forecasts.what_if import PreemptionVerdict
-from kschedx.explain.needs import NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.resources.requests import Source, request_origins
 from kschedx.explain.resources.room import reserving_pods

@@ -8,6 +8,7 @@ from kschedx.api.quantity import CPU, MEMORY, PODS, amount, exact, show
 from kschedx.api.record import replace
 from kschedx.api.vertical_autoscaler import VpaUpdates, has_startup_boost
 from kschedx.api.words import agree, as_sentence, few_names, join_names
+from kschedx.cluster.operators import followers_of
 from kschedx.cluster.ownership import (
     is_one_per_node,
     pods_of,
@@ -46,7 +47,6 @@ from kschedx.fixes.edits.resources import (
     largest_request,
 )
 from kschedx.fixes.harm import refusal_of_memory
-from kschedx.fixes.owners import followers_of
 
 _MIN_FACTOR_FOR_MISTAKE: Final = 4
 _MIN_NUMBER_FOR_MISTAKE: Final = 100

@@ -9,6 +9,7 @@ from kschedx.api.record import replace
 from kschedx.api.similar import closest_names, meant_name
 from kschedx.api.words import agree, as_sentence, few_names, join_names
 from kschedx.cluster.accounting import is_extended
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.ecosystem.actors import known_actor
 from kschedx.engine.causes.room import InsufficientResource
@@ -22,7 +23,6 @@ from kschedx.explain.diagnoses.common_steps import wait_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.actors import Actor, ActorState
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.resources.requests import request_origin
 from kschedx.explain.resources.shortage import Shortage

@@ -7,6 +7,7 @@ from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplat
 from kschedx.api.similar import closest_names
 from kschedx.api.words import agree, as_sentence, few_names
 from kschedx.cluster.device_claims import device_claim_name
+from kschedx.cluster.needs import Need
 from kschedx.engine.causes import devices
 from kschedx.explain.diagnoses.common_steps import advise_waiting, edit_step, events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -17,7 +18,6 @@ from kschedx.explain.forecasts.outlook import (
     controller_need,
     controller_outlook,
 )
-from kschedx.explain.needs import Need
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.corrections import CorrectValue

@@ -12,6 +12,7 @@ from kschedx.api.record import Record
 from kschedx.api.words import agree, as_sentence, few_names, format_count, join_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.daemon_pods import why_excluded
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes import devices
@@ -33,7 +34,6 @@ from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.actors import ActorState
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach

@@ -9,6 +9,8 @@ from kschedx.api.quantity import MEMORY, amount
 from kschedx.api.record import replace
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.health import fault_of
+from kschedx.cluster.needs import Need, NeedKind
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.statements import Sentence
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.kubelet import (
@@ -37,8 +39,6 @@ from kschedx.explain.diagnoses.kubelet.placed import (
 )
 from kschedx.explain.diagnoses.nodes.labels import required_expressions
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import log_command
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach

@@ -11,7 +11,9 @@ from kschedx.api.words import format_count
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.events import latest_event
 from kschedx.cluster.health import fault_of
+from kschedx.cluster.needs import AGENT_SECONDS, Need, NeedKind
 from kschedx.cluster.ownership import is_one_per_node
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.statements import Origin, Sentence
 from kschedx.ecosystem.taints import NOT_READY, UNREACHABLE
 from kschedx.explain.diagnoses.common_steps import events_step, recreate_step
@@ -24,8 +26,6 @@ from kschedx.explain.diagnoses.kubelet.placed import (
 from kschedx.explain.diagnoses.nodes.state import condition_of
 from kschedx.explain.diagnoses.scheduler.usual_steps import save_step
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.needs import AGENT_SECONDS, Need, NeedKind
-from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep, reading_step

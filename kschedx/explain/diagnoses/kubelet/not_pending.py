@@ -8,7 +8,9 @@ from kschedx.api.words import agree, as_sentence, noun_and_names
 from kschedx.cluster.clock import CONTROLLER_SECONDS
 from kschedx.cluster.events import Reported
 from kschedx.cluster.health import fault_of
+from kschedx.cluster.needs import RETRY_SECONDS, Need
 from kschedx.cluster.ownership import is_one_per_node, template_of, template_owner
+from kschedx.cluster.start_progress import node_readiness
 from kschedx.cluster.statements import Origin, Sentence, Statement
 from kschedx.cluster.units import Unit
 from kschedx.ecosystem.kubelet import OUT_OF
@@ -17,9 +19,8 @@ from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import is_short
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.waits import finalizer_needs
-from kschedx.explain.needs import RETRY_SECONDS, Need
 from kschedx.explain.rejections.funnel_rows import ClosestNode
-from kschedx.explain.reported.placement import is_rejected, node_readiness, rejection_reason
+from kschedx.explain.reported.placement import is_rejected, rejection_reason
 from kschedx.fixes.commands import describe_command, kubectl, log_command
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, reading_step

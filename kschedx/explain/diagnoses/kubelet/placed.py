@@ -5,13 +5,13 @@ from typing import Any, Final, Self
 
 from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.events import Reported, events_of
+from kschedx.cluster.needs import Need, NeedKind
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.statements import Origin, Sentence, Statement
 from kschedx.ecosystem.start_failures import IN_POD, PULL_ADVICE, Advice
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import HAS_A_NODE
-from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.commands import describe_command
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep

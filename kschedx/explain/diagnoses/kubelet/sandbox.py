@@ -6,7 +6,9 @@ from typing import Final, Self
 from kschedx.api.words import format_count, noun_and_names
 from kschedx.cluster.claims import bound_volumes, claim_name
 from kschedx.cluster.events import Reported
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import is_one_per_node
+from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.statements import Sentence
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.kubelet import SANDBOX_EVENTS, VOLUME_EVENTS
@@ -27,8 +29,6 @@ from kschedx.explain.diagnoses.kubelet.placed import (
     symptom_of,
 )
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.needs import Need, NeedKind
-from kschedx.explain.reported.placement import StartProgress
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 

@@ -17,6 +17,7 @@ from kschedx.api.words import agree, capitalized, few_names, join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.cluster.names import workload_kind_and_name
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import HOSTNAME, REGION, ZONE
 from kschedx.cluster.statements import Sentence
@@ -49,7 +50,6 @@ from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import LabelNode
 from kschedx.fixes.edits.placement import AddToleration
-from kschedx.fixes.owners import operator_of_pod
 from kschedx.snapshot.kinds import WORKLOADS
 
 

@@ -10,6 +10,7 @@ from kschedx.api.published import Hidden
 from kschedx.api.words import as_sentence
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import format_duration
+from kschedx.cluster.needs import AGENT_SECONDS, Need, NeedKind
 from kschedx.cluster.node_kinds import (
     is_control_plane,
     is_dedicated_control_plane,
@@ -39,7 +40,6 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import name_pods
 from kschedx.explain.leads.actors import Actor, ActorState
 from kschedx.explain.leads.blame import check_step
-from kschedx.explain.needs import AGENT_SECONDS, Need, NeedKind
 from kschedx.explain.rejections.funnel_rows import name_or_count
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kschedx, kubectl

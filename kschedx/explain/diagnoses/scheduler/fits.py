@@ -11,6 +11,7 @@ from kschedx.api.storage import SELECTED_NODE
 from kschedx.api.words import few_names, format_count
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.events import events_of, latest_event
+from kschedx.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS, SCHEDULER_SECONDS, Need
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.statements import Sentence
 from kschedx.ecosystem.schedulers import DEFAULT_NAME
@@ -29,7 +30,6 @@ from kschedx.explain.diagnoses.scheduler.usual_steps import save_step
 from kschedx.explain.diagnoses.storage.claims import claims_of
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.blame import check_step
-from kschedx.explain.needs import GIVE_UP_SECONDS, RETRY_SECONDS, SCHEDULER_SECONDS, Need
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.reported.agreement import parse_fit_error
 from kschedx.explain.reported.recorded import quoted_reason, recorded_message

@@ -14,6 +14,7 @@ from kschedx.api.words import (
     noun_and_names,
 )
 from kschedx.cluster.kube_gangs import count_members, gang_of
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import workload_kind
 from kschedx.ecosystem.gates import Gate, known_gate
 from kschedx.engine.causes import queues
@@ -24,7 +25,6 @@ from kschedx.explain.diagnoses.scheduler.sentences import early_causes, fitting_
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS
 from kschedx.explain.gangs import CONSEQUENCES, Wording, no_node_wording, wording_of
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import Situation

@@ -11,6 +11,7 @@ from kschedx.api.storage import PersistentVolumeClaim, StorageClass
 from kschedx.api.words import agree, as_sentence, few_names
 from kschedx.cluster.claims import claim_name, class_of, volume_of
 from kschedx.cluster.events import Reported, events_of, latest_event
+from kschedx.cluster.needs import Need
 from kschedx.cluster.node_kinds import is_serverless
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.programs import programs_of
@@ -39,7 +40,6 @@ from kschedx.explain.diagnoses.scheduler.sentences import (
 )
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS
-from kschedx.explain.needs import Need
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import Situation

@@ -7,13 +7,13 @@ from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import MIRROR, Pod
 from kschedx.api.words import all_nodes, few_names
 from kschedx.cluster.events import events_of
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.statements import Origin, Statement
 from kschedx.ecosystem.event_phrases import KARPENTER_COMPONENTS
 from kschedx.ecosystem.node_kinds import MANAGED_LABELS
 from kschedx.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.engine.causes.cause import Cause
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import log_command

@@ -6,9 +6,9 @@ from typing import NamedTuple
 
 from kschedx.api.words import agree, as_sentence, noun_and_names
 from kschedx.cluster.events import Reported
+from kschedx.cluster.start_progress import node_readiness
 from kschedx.cluster.statements import Origin, Sentence, Statement
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.reported.placement import node_readiness
 from kschedx.explain.reported.recorded import recorded_message
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.manual import ManualStep, reading_step

@@ -14,8 +14,9 @@ from kschedx.api.storage import (
 )
 from kschedx.api.words import agree, capitalized, few_names, join_names, noun_and_names
 from kschedx.cluster.claims import class_of, volume_class
+from kschedx.cluster.needs import Need
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.claims import ClaimNotBound, NoVolumeToBind, TopologyNotAllowed
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.storage.claims import (
@@ -54,7 +55,6 @@ from kschedx.explain.forecasts.outlook import (
     controller_outlook,
     default_outlook,
 )
-from kschedx.explain.needs import Need
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.claims import ProvideClaim
@@ -321,7 +321,7 @@ def _reports_unbound_claim(attempt: Attempt) -> bool:
     """
     verdicts = (attempt.prefilter, *(trace.first for trace in attempt.traces.values()))
     for verdict in filter(None, verdicts):
-        certain = (cause for cause in verdict.causes if cause.outcome > Outcome.NOT_CHECKED)
+        certain = (cause for cause in verdict.causes if cause.outcome > FilterResult.NOT_CHECKED)
         if isinstance(next(certain, None), ClaimNotBound):
             return True
     return False

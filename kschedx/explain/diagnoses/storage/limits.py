@@ -7,6 +7,7 @@ from kschedx.api.quantity import STORAGE, show_bytes, show_each
 from kschedx.api.storage import CSINode, PersistentVolumeClaim, StorageClass
 from kschedx.api.words import agree, few_names, format_count, join_names
 from kschedx.cluster.claims import bound_volumes
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.engine.causes.claims import StorageExhausted
 from kschedx.engine.causes.room import DriverNotInstalled, VolumeLimitReached
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -21,7 +22,6 @@ from kschedx.explain.diagnoses.storage.claims import (
 from kschedx.explain.diagnoses.storage.provisioners import is_registered
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, default_outlook
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach

@@ -20,6 +20,7 @@ from kschedx.api.storage import (
 from kschedx.api.words import as_sentence
 from kschedx.cluster.claims import MatchFinder, class_of
 from kschedx.cluster.events import Reported, latest_event
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.statements import Origin, Sentence, Statement
 from kschedx.ecosystem.actors import known_actor
 from kschedx.ecosystem.event_phrases import Meaning
@@ -35,7 +36,6 @@ from kschedx.explain.diagnoses.storage.claims import (
 )
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.lead import Certainty
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.remark import Remark, remark
 from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.edit import Approach

@@ -14,6 +14,7 @@ from kschedx.api.storage import (
 )
 from kschedx.api.words import agree, few_names, join_names, noun_and_names
 from kschedx.cluster.claims import volume_class
+from kschedx.cluster.needs import RETRY_SECONDS
 from kschedx.cluster.placement import HOSTNAME, ZONE
 from kschedx.engine.causes.claims import ProvisionedElsewhere, VolumeInOtherZone, VolumeOutOfReach
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -30,7 +31,6 @@ from kschedx.explain.diagnoses.storage.claims import (
 from kschedx.explain.diagnoses.storage.provisioners import is_static
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, default_outlook
-from kschedx.explain.needs import RETRY_SECONDS
 from kschedx.explain.rejections.funnel_rows import obstacle
 from kschedx.explain.remark import NAMED_OBJECTS, Remark, remark
 from kschedx.fixes.commands import kubectl

@@ -17,6 +17,7 @@ from kschedx.api.storage import (
 from kschedx.api.words import agree, few_names, join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.claims import class_of, volume_of
+from kschedx.cluster.needs import Need
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.quotas import claim_refusals
@@ -47,7 +48,6 @@ from kschedx.explain.diagnoses.storage.provisioners import usable_classes
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import NOTHING_HELPS, controller_need, controller_outlook
 from kschedx.explain.leads.waits import finalizer_needs
-from kschedx.explain.needs import Need
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import delete_command, kubectl
 from kschedx.fixes.edits.claims import ProvideClaim

@@ -9,6 +9,7 @@ from kschedx.api.words import as_sentence, few_names, format_count
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.events import Reported
 from kschedx.cluster.names import object_name
+from kschedx.cluster.needs import RETRY_SECONDS, Need, NeedKind
 from kschedx.cluster.pod_creation import (
     CreationRefusal,
     NotCreated,
@@ -31,7 +32,6 @@ from kschedx.explain.diagnoses.scheduler.usual_steps import save_step
 from kschedx.explain.diagnoses.workloads.states import WorkloadDiagnosis, cause_of, subject_of
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.waits import finalizer_needs
-from kschedx.explain.needs import RETRY_SECONDS, Need, NeedKind
 from kschedx.fixes.commands import describe_command, kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep

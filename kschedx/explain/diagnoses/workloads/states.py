@@ -22,6 +22,7 @@ from kschedx.cluster.daemon_pods import misspelled_selector, nearest_node, why_e
 from kschedx.cluster.health import CRASHED_ONCE, Fault, fault_of
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import object_name
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import Owner, ordinal, pods_by_owner
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.pod_creation import NotCreated
@@ -31,7 +32,6 @@ from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence, Subject
 from kschedx.explain.leads.blame import check_step
 from kschedx.explain.leads.waits import is_set_by_a_product
-from kschedx.explain.needs import Need, NeedKind
 from kschedx.explain.reported.placement import is_rejected, rejected_pods
 from kschedx.fixes.commands import describe_command, kschedx, kubectl, log_command
 from kschedx.fixes.edits.creation import Resume

@@ -16,7 +16,7 @@ from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.engine.causes.devices import (
     LeftoverClaim,
     NoDevices,
@@ -197,7 +197,7 @@ class Allocator:
             is_local = state.features.pools_fail_node_only and isinstance(
                 error.cause, PoolBlocksAll
             )
-            if is_local or error.cause.outcome is Outcome.NOT_CHECKED:
+            if is_local or error.cause.outcome is FilterResult.NOT_CHECKED:
                 return (error.cause,), ()
             raise self._error(error.cause) from None
         except TooLongError:

@@ -17,7 +17,7 @@ from kschedx.api.release import Release
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, NotModelled, Outcome
+from kschedx.engine.causes.cause import Cause, FilterResult, NotModelled
 from kschedx.engine.plugin import (
     SKIP,
     CycleError,
@@ -78,7 +78,7 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
             try:
                 claims_of(pod.pod, cluster.snapshot)
             except UnusableError as error:
-                if error.cause.outcome > Outcome.NOT_CHECKED:
+                if error.cause.outcome > FilterResult.NOT_CHECKED:
                     yield error.cause
 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:

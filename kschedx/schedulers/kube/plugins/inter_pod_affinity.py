@@ -24,7 +24,7 @@ from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.engine.causes.neighbours import (
     AffinityLabelMissing,
     AffinityUnreadable,
@@ -282,7 +282,7 @@ class _AffinityState(Record):
             (self._anti_affinity_causes, self.repelling.keys or self.perhaps_repelling),
         ):
             causes = list(check(labels)) if needed else []
-            if causes and causes[0].outcome > Outcome.NOT_CHECKED:
+            if causes and causes[0].outcome > FilterResult.NOT_CHECKED:
                 yield from causes
                 return
             not_checked = not_checked or causes

@@ -30,7 +30,7 @@ from kschedx.cluster.claims import claim_name, class_of, made_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.engine.causes.claims import ClaimOfAnotherPod
 from kschedx.engine.causes.room import DriverNotInstalled, UncountableClaim, VolumeLimitReached
 from kschedx.engine.plugin import SKIP, ClaimFilter, CycleError, Prepared
@@ -300,7 +300,7 @@ class NodeVolumeLimits(KubePlugin, ClaimFilter):
         absent = list(self._absent_drivers(state, wanted, csi_node))
         yield from absent
         limits = self._limits(node, csi_node)
-        if limits and not any(cause.outcome > Outcome.NOT_CHECKED for cause in absent):
+        if limits and not any(cause.outcome > FilterResult.NOT_CHECKED for cause in absent):
             yield from self._over_limit(state, wanted, node, csi_node, limits)
 
     def _add(self, tally: Tally, volume: PodVolume, csi_node: CSINode | None) -> None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.room import TooManyPods
 from kschedx.engine.plugin import CycleError, FilterPlugin, NodeFilter
 from kschedx.engine.traces import Verdict
@@ -115,7 +115,7 @@ class Predicates(VolcanoPlugin):
             if causes:
                 verdict = Verdict(plugin.name, causes)
                 found.append(verdict)
-                if verdict.outcome is Outcome.UNRESOLVABLE:
+                if verdict.outcome is FilterResult.UNRESOLVABLE:
                     break
         return tuple(found)
 

@@ -10,7 +10,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.engine.causes.room import InsufficientResource, SidecarsDisabled, TooManyPods
 from kschedx.engine.traces import Verdict
 from kschedx.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
@@ -94,7 +94,7 @@ def test_too_small_node_is_unresolvable_from_1_34(minor: int, outcome: str) -> N
     view = cluster(node("n1", allocatable={"pods": "0"}))
     reasons = rejections(rule(minor), pod(requests={"cpu": "5"}), view)["n1"]
 
-    assert Verdict("NodeResourcesFit", reasons).outcome is Outcome[outcome]
+    assert Verdict("NodeResourcesFit", reasons).outcome is FilterResult[outcome]
 
 
 @pytest.mark.parametrize(

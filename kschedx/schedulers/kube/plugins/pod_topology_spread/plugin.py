@@ -22,7 +22,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME, RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.engine.causes.neighbours import SkewTooLarge, SpreadLabelMissing
 from kschedx.engine.plugin import (
     MAX_NODE_SCORE,
@@ -145,7 +145,7 @@ class SpreadState(Record, dict=True):
         return {}
 
     def _problems(self, labels: Mapping[str, str]) -> Iterator[Cause]:
-        first: Outcome | None = None
+        first: FilterResult | None = None
         for constraint in self.constraints:
             cause = self._problem(constraint, self.counts[constraint.slot], labels)
             if cause is None:

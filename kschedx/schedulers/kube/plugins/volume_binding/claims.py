@@ -41,7 +41,7 @@ from kschedx.cluster.claims import (
 )
 from kschedx.cluster.label_index import LabelIndex, required_label_of
 from kschedx.cluster.node_view import NodeView
-from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.engine.causes.claims import (
     BoundVolumeMissing,
     NoVolumeToBind,
@@ -134,7 +134,7 @@ class BoundClaims(Record):
             cause = self._problem(claim, node, may_fail=first is None)
             if cause is None:
                 continue
-            if cause.outcome is not Outcome.NOT_CHECKED:
+            if cause.outcome is not FilterResult.NOT_CHECKED:
                 first = first or type(cause)
                 if type(cause) is not first:
                     continue
@@ -375,7 +375,7 @@ def _provision_all(
         cause = _provision(claim, node, chosen)
         if cause is None:
             continue
-        if cause.outcome is not Outcome.NOT_CHECKED:
+        if cause.outcome is not FilterResult.NOT_CHECKED:
             kind = isinstance(cause, StorageExhausted)
             exhausted = kind if exhausted is None else exhausted
             if kind is not exhausted:

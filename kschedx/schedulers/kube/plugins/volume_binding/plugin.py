@@ -26,7 +26,7 @@ from kschedx.cluster.claims import claim_name, class_of, made_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import Cause, Outcome, SnapshotLacks
+from kschedx.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.engine.causes.claims import (
     ClaimBeingDeleted,
     ClaimLost,
@@ -145,7 +145,7 @@ class VolumeBinding(KubePlugin, ClaimFilter, ScorePlugin):
                 key = f"{claim.namespace}/{claim.name}"
                 not_bound.append(ClaimNotBound(key, name, storage_class is not None, requested))
         if not_bound:
-            certain = [cause for cause in not_bound if cause.outcome > Outcome.NOT_CHECKED]
+            certain = [cause for cause in not_bound if cause.outcome > FilterResult.NOT_CHECKED]
             return Prepared(rejects=tuple(dict.fromkeys(certain or not_bound)))
         return Prepared(
             PodClaims(

@@ -13,17 +13,17 @@ from kschedx.cluster.clock import format_duration
 from kschedx.cluster.ownership import KRUISE_DAEMON_SET, is_one_per_node
 from kschedx.cluster.placement import ZONE, tolerated
 from kschedx.cluster.readiness import WorkloadReadiness
+from kschedx.scenarios import story
+from kschedx.scenarios.drain.blocked_story import blocked_story, staying_pods
+from kschedx.scenarios.drain.damage import DrainDamage, describe_loss
+from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
+from kschedx.scenarios.drain.local_data import zonal_pods
+from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.scenarios.drain.pending_story import stays_pending, why_pending
+from kschedx.scenarios.drain.report import DrainOutcome, DrainRun
+from kschedx.scenarios.story import Story
 from kschedx.simulate.eviction import is_in_phase_pending
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios import story
-from kschedx.simulate.scenarios.drain.blocked_story import blocked_story, staying_pods
-from kschedx.simulate.scenarios.drain.damage import DrainDamage, describe_loss
-from kschedx.simulate.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
-from kschedx.simulate.scenarios.drain.local_data import zonal_pods
-from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.pending_story import stays_pending, why_pending
-from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
-from kschedx.simulate.scenarios.story import Story
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _MAX_BUDGETS: Final = 8

@@ -10,16 +10,13 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.cluster.budgets import format_budget_limit, never_allows
 from kschedx.cluster.clock import Seconds
+from kschedx.cluster.operators import operator_of
 from kschedx.cluster.ownership import KRUISE_DAEMON_SET, Owner, is_one_per_node
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.fixes.owners import operator_of
-from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
-from kschedx.simulate.events import SimulationEvent
-from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
-from kschedx.simulate.scenarios.drain.local_data import lost_claims
-from kschedx.simulate.scenarios.drain.maintenance import NodeStep, SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.report import (
+from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
+from kschedx.scenarios.drain.local_data import lost_claims
+from kschedx.scenarios.drain.maintenance import NodeStep, SimulatedMaintenance
+from kschedx.scenarios.drain.report import (
     BlockedPod,
     BudgetUse,
     DrainedNodeRun,
@@ -27,7 +24,10 @@ from kschedx.simulate.scenarios.drain.report import (
     DrainOutcome,
     DrainRun,
 )
-from kschedx.simulate.scenarios.story import victims_of
+from kschedx.scenarios.story import victims_of
+from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
+from kschedx.simulate.events import SimulationEvent
+from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scheduling import format_rejection, why_pending
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 

@@ -8,9 +8,9 @@ from typing import Final
 from kschedx.api.words import agree, few_names, format_count
 from kschedx.cluster.clock import format_duration, grace_period
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.simulate.scenarios import story
-from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.report import DrainRun
+from kschedx.scenarios import story
+from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.scenarios.drain.report import DrainRun
 
 _LONG_GRACE_SECONDS: Final = 600
 

@@ -39,20 +39,20 @@ from kschedx.fixes.order import sort_key
 from kschedx.fixes.placing import work_to_place
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
+from kschedx.scenarios.rollout.fixes import (
+    RolloutFixes,
+    RolloutFixProblem,
+    leaner_strategies,
+)
+from kschedx.scenarios.rollout.report import RolloutOutcome
+from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.scenarios.story import evidence_of
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.fixes import (
-    RolloutFixes,
-    RolloutFixProblem,
-    leaner_strategies,
-)
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome
-from kschedx.simulate.scenarios.rollout.rollout import Rollout
-from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
-from kschedx.simulate.scenarios.story import evidence_of
+from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot.admission.admit import Admission

@@ -10,10 +10,10 @@ from typing import ClassVar
 from kschedx.api.record import replace
 from kschedx.cluster.ownership import owner_of
 from kschedx.cluster.pod_view import PodView
+from kschedx.scenarios.rollout.report import PolicyOutcome, RolloutOutcome
+from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.controllers.statefulset import stateful_set_revisions
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.report import PolicyOutcome, RolloutOutcome
-from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.world import SchedulingPolicy, World
 
 

@@ -6,8 +6,8 @@ from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.new_nodes import clone_node, per_node_labels
 from kschedx.cluster.placement import HOSTNAME, ZONE
 from kschedx.cluster.readiness import WorkloadReadiness
+from kschedx.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
 from kschedx.snapshot.snapshot import Snapshot
 
 

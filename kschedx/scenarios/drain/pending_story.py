@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from kschedx.engine.causes.neighbours import SkewTooLarge
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import without_nodes
+from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.scenarios.story import describe_nodes, evidence_of, tell_additions
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.story import describe_nodes, evidence_of, tell_additions
 
 
 def stays_pending(simulated: SimulatedMaintenance, live: LivePod) -> str:

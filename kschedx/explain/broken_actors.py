@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache, partial
 from itertools import islice
-from typing import Final, NamedTuple
+from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import show
@@ -13,6 +13,7 @@ from kschedx.api.vertical_autoscaler import VpaUpdates
 from kschedx.api.workloads.workload import Rollable
 from kschedx.autoscalers.autoscaler import Autoscaler
 from kschedx.cluster.mutations.new_pod import next_pod_of
+from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import Owner, controllers, pods_by_owner, top_controller_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.template_differences import (
@@ -24,8 +25,11 @@ from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload_progress import is_behind, is_overdue, living
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.scheduler import Scheduler
+from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence
-from kschedx.explain.needs import Need, NeedKind
+from kschedx.explain.investigation import leads_for
+from kschedx.explain.leads.waits import general_needs
+from kschedx.simulate.actors import Actors, Failure
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
@@ -34,18 +38,7 @@ _MAX_WORKLOADS: Final = 10
 """Maximum number of workloads whose Pending pods are investigated, the oldest first."""
 
 
-class Failure(NamedTuple):
-    """The reason why an actor may not provide what a simulated pod needs."""
-
-    message: str
-    """A clause such as "Karpenter keeps crashing"."""
-    state: str
-    """Its predicate, such as "keeps crashing", if its subject is the need's name; else empty."""
-    is_certain: bool = True
-    """False if it has only failed the pods of another workload, which may be their own fault."""
-
-
-class BrokenActors:
+class BrokenActors(Actors):
     """Finds out, when first asked, whether the actor of a need works in the real cluster."""
 
     def __init__(
@@ -62,7 +55,6 @@ class BrokenActors:
         self._findings = cache(self._investigate)
 
     def failure(self, need: Need, pod: Pod) -> Failure | None:
-        """Return why the pod may not get what it needs; None if nothing speaks against that."""
         family = self._family(pod)
         found = (
             failure._replace(is_certain=whose in (None, family))
@@ -74,7 +66,6 @@ class BrokenActors:
         return bool(self._findings(need))
 
     def doubt(self, owner: Owner) -> str:
-        """Return why a workload may not get the pods that its template describes, or else ""."""
         snapshot, kind = self._snapshot, WORKLOADS_BY_NAME.get(owner.kind)
         item = snapshot.get(kind, f"{owner.namespace}/{owner.name}") if kind else None
         if item is None:
@@ -141,9 +132,6 @@ class BrokenActors:
 
     def _investigate(self, need: Need) -> list[tuple[object, Failure]]:
         """Return pairs of a workload that the actor fails and the reason. None stands for all."""
-        from kschedx.explain.diagnoses.table import diagnose
-        from kschedx.explain.investigation import leads_for
-        from kschedx.explain.leads.waits import general_needs
 
         def failures_of(need: Need, evidence: Evidence) -> list[Failure]:
             leads = leads_for(need, evidence)

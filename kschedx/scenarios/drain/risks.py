@@ -14,15 +14,15 @@ from kschedx.api.record import Record, replace
 from kschedx.api.words import OnProgress, few_names
 from kschedx.api.work import Allowance, SearchKind
 from kschedx.cluster.placement import ZONE
-from kschedx.simulate.controllers.disruption import covered_pods
-from kschedx.simulate.orders import Exploration
-from kschedx.simulate.scenarios.drain.kubectl import (
+from kschedx.scenarios.drain.kubectl import (
     NEEDED_OPTION,
     BlockReason,
     UnevictedPod,
     is_skipped,
 )
-from kschedx.simulate.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
+from kschedx.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
+from kschedx.simulate.controllers.disruption import covered_pods
+from kschedx.simulate.orders import Exploration
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.snapshot.snapshot import key_of
 

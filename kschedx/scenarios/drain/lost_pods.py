@@ -14,13 +14,13 @@ from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.placement import HonorTaints, is_hard
 from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.scenarios.drain.damage import DrainDamage
+from kschedx.scenarios.drain.description import describe
+from kschedx.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
+from kschedx.scenarios.drain.report import DrainOutcome, DrainRun
+from kschedx.scenarios.more_room import Ending, MoreRoom, rival_sentences
+from kschedx.scenarios.story import evidence_of
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.damage import DrainDamage
-from kschedx.simulate.scenarios.drain.description import describe
-from kschedx.simulate.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
-from kschedx.simulate.scenarios.more_room import Ending, MoreRoom, rival_sentences
-from kschedx.simulate.scenarios.story import evidence_of
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -37,7 +37,7 @@ def refusal_fixes(simulated: SimulatedMaintenance, owners: Iterable[Owner]) -> I
         return changed.simulate(simulated.choices.repeat()).world
 
     for owner in islice(owners, _MAX_REFUSED):
-        from kschedx.simulate.scenarios.refused import RefusalProblem
+        from kschedx.scenarios.refused import RefusalProblem
 
         item = simulated.world.initial.store.workloads[owner]
         problem = RefusalProblem(item, plan.snapshot, plan.control_plane, scenario=drain)

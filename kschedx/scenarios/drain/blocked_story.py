@@ -6,12 +6,12 @@ from typing import Final
 
 from kschedx.api.words import few_names
 from kschedx.cluster.clock import format_duration, grace_period
-from kschedx.fixes.owners import operator_of
+from kschedx.cluster.operators import operator_of
+from kschedx.scenarios.drain.budget_story import budget_story, several_budgets_story
+from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
+from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.scenarios.story import Story, name_pods, why_not_removed
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.budget_story import budget_story, several_budgets_story
-from kschedx.simulate.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
-from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.story import Story, name_pods, why_not_removed
 
 _REFUSALS: Final = {
     BlockReason.NO_CONTROLLER: ("pods without a controller", "nothing would recreate"),

@@ -15,19 +15,19 @@ from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.rejections.funnel_rows import node_sentences
-from kschedx.simulate.events import SimulationEvent
-from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios import story
-from kschedx.simulate.scenarios.rollout.description import format_requests
-from kschedx.simulate.scenarios.rollout.report import (
+from kschedx.scenarios import story
+from kschedx.scenarios.rollout.description import format_requests
+from kschedx.scenarios.rollout.report import (
     KeyEvent,
     NewPod,
     RolloutOutcome,
     RolloutRun,
     Thief,
 )
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
-from kschedx.simulate.scenarios.story import Story
+from kschedx.scenarios.story import Story
+from kschedx.simulate.events import SimulationEvent
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.snapshot.admission.admit import Admission
 
 _MIN_KEY_EVENTS: Final = 3

@@ -25,13 +25,13 @@ from kschedx.fixes.edits.resources import CapRequest
 from kschedx.fixes.edits.workloads import HoldNewPods
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.pods import Hints, fixes_for_pod
+from kschedx.scenarios.rollout.change import RESTARTED, differences, is_under_way
+from kschedx.scenarios.rollout.description import describe
+from kschedx.scenarios.rollout.report import NewPod, RolloutRun, Undo
+from kschedx.scenarios.story import evidence_of
 from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.change import RESTARTED, differences, is_under_way
-from kschedx.simulate.scenarios.rollout.description import describe
-from kschedx.simulate.scenarios.rollout.report import NewPod, RolloutRun, Undo
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
-from kschedx.simulate.scenarios.story import evidence_of
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.simulate.world import SchedulingPolicy
 
 if TYPE_CHECKING:

@@ -4,6 +4,13 @@ from collections.abc import Collection, Iterator
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record
+from kschedx.cluster.operators import (
+    Operated,
+    deliverer,
+    operator_of,
+    operator_of_pod,
+    whole_resource,
+)
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.operator_budgets import (
     BUDGET_RULES,
@@ -13,11 +20,7 @@ from kschedx.ecosystem.operator_budgets import (
     Switch,
 )
 from kschedx.ecosystem.operators import OWNER_KINDS, REPLICAS
-from kschedx.fixes.owners import Operated, deliverer, operator_of, operator_of_pod, whole_resource
-from kschedx.simulate.controllers.facts import Basis
-from kschedx.simulate.controllers.kinds import controller_of
-from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.operators.reaction import (
+from kschedx.scenarios.drain.operators.reaction import (
     DomainReaction,
     FreezeReaction,
     HealthReaction,
@@ -27,6 +30,9 @@ from kschedx.simulate.scenarios.drain.operators.reaction import (
     lifted,
     selects_primary,
 )
+from kschedx.simulate.controllers.facts import Basis
+from kschedx.simulate.controllers.kinds import controller_of
+from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.simulation import Simulation
 from kschedx.snapshot.custom_resources import CustomResource
 from kschedx.snapshot.snapshot import Snapshot, key_of

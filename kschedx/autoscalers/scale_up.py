@@ -17,6 +17,7 @@ from kschedx.api.words import format_count, join_names, noun_and_names
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.events import Reported, events_of, later_group_failures
 from kschedx.cluster.home import Home
+from kschedx.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.event_phrases import (
     KARPENTER_COMPONENTS,
@@ -25,7 +26,6 @@ from kschedx.ecosystem.event_phrases import (
     unsuitable_groups,
 )
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
-from kschedx.explain.needs import GIVE_UP_SECONDS, RETRY_SECONDS
 from kschedx.fixes.fix import Fix
 
 OTHERS: Final = "(others)"

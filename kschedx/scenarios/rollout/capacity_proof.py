@@ -31,13 +31,13 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.template_differences import placement_rules
-from kschedx.engine.causes.cause import Outcome
+from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import Rules
+from kschedx.scenarios.rollout.new_pods import ExtraPods
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.new_pods import ExtraPods
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -56,7 +56,7 @@ class _CompetingPod(Record):
         if self.looks_elsewhere:
             return self.rules.rejected_by_node_alone(node)
         try:
-            return self.rules.trace(node, every=False).outcome > Outcome.NOT_CHECKED
+            return self.rules.trace(node, every=False).outcome > FilterResult.NOT_CHECKED
         except CycleError:
             return False
 

@@ -14,6 +14,7 @@ from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStat
 from kschedx.api.workloads.workload import Rollable, Scalable, as_rollable
 from kschedx.cluster.budgets import never_allows
 from kschedx.cluster.new_nodes import lasting_taints
+from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import Owner, is_custom_workload
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.ecosystem.taints import NOT_READY
@@ -38,25 +39,24 @@ from kschedx.fixes.edits.drains import (
 from kschedx.fixes.edits.edit import Edit, Edits, PodEdit, Step
 from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.edits.placement import HonorTaints, is_hard
-from kschedx.fixes.owners import operator_of_pod
 from kschedx.fixes.search import Trial
-from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
-from kschedx.simulate.controllers.persistent_volumes import bind_immediate_claims
-from kschedx.simulate.scenarios.drain.kubectl import (
+from kschedx.scenarios.drain.kubectl import (
     NEEDED_OPTION,
     BlockReason,
     DrainOptions,
     UnevictedPod,
 )
-from kschedx.simulate.scenarios.drain.lost_pods import rivals, room_for_drain, with_node_edits
-from kschedx.simulate.scenarios.drain.maintenance import (
+from kschedx.scenarios.drain.lost_pods import rivals, room_for_drain, with_node_edits
+from kschedx.scenarios.drain.maintenance import (
     Maintenance,
     Replacement,
     SimulatedMaintenance,
 )
-from kschedx.simulate.scenarios.drain.operators.operators import Managed
-from kschedx.simulate.scenarios.drain.risks import is_hopeless, without_budgets
-from kschedx.simulate.scenarios.rollout.change import with_replicas, with_restart_annotation
+from kschedx.scenarios.drain.operators.operators import Managed
+from kschedx.scenarios.drain.risks import is_hopeless, without_budgets
+from kschedx.scenarios.rollout.change import with_replicas, with_restart_annotation
+from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
+from kschedx.simulate.controllers.persistent_volumes import bind_immediate_claims
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import key_of
 

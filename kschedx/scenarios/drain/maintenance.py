@@ -21,6 +21,14 @@ from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload import has_failure_on_record
+from kschedx.scenarios.drain.kubectl import (
+    BlockReason,
+    DrainedNode,
+    DrainOptions,
+    Kubectl,
+    UnevictedPod,
+)
+from kschedx.scenarios.drain.operators.operators import Operators
 from kschedx.simulate import nodes
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.simulate.bystanders import Anyway, doubt_if_they_matter, set_aside_undecided
@@ -31,14 +39,6 @@ from kschedx.simulate.eviction import EvictionApi
 from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.drain.kubectl import (
-    BlockReason,
-    DrainedNode,
-    DrainOptions,
-    Kubectl,
-    UnevictedPod,
-)
-from kschedx.simulate.scenarios.drain.operators.operators import Operators
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.simulate.world import World

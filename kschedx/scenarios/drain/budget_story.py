@@ -6,18 +6,18 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.words import agree, few_names, format_count
 from kschedx.cluster.budgets import format_budget_limit, never_allows
-from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
-from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.kubectl import BlockReason, UnevictedPod
-from kschedx.simulate.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.pending_story import stays_pending, why_pending
-from kschedx.simulate.scenarios.story import (
+from kschedx.scenarios.drain.kubectl import BlockReason, UnevictedPod
+from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
+from kschedx.scenarios.drain.pending_story import stays_pending, why_pending
+from kschedx.scenarios.story import (
     Story,
     name_pods,
     refusal_sentences,
     state_on_node,
     why_not_removed,
 )
+from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
+from kschedx.simulate.live_pod import LivePod
 
 
 def budget_story(simulated: SimulatedMaintenance, first: UnevictedPod, staying: str) -> Story:

@@ -31,19 +31,19 @@ from kschedx.fixes.edits.workloads import (
 from kschedx.fixes.fix import Effect, Fix, Fixes, steps
 from kschedx.fixes.order import ROLLBACK_PLACE
 from kschedx.fixes.prices import Dip
-from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.controllers.kinds import controller_of, why_not_simulated
-from kschedx.simulate.orders import Choices
-from kschedx.simulate.scenarios.rollout.description import describe, displaced_pods, outcome_of
-from kschedx.simulate.scenarios.rollout.fixes import (
+from kschedx.scenarios.rollout.description import describe, displaced_pods, outcome_of
+from kschedx.scenarios.rollout.fixes import (
     RolloutFixes,
     leaner_strategies,
     rollout_fixes,
     strategies_without_surge,
 )
-from kschedx.simulate.scenarios.rollout.report import RolloutOutcome, RolloutRun
-from kschedx.simulate.scenarios.rollout.rollout import Rollout
-from kschedx.simulate.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.scenarios.rollout.report import RolloutOutcome, RolloutRun
+from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.controllers.kinds import controller_of, why_not_simulated
+from kschedx.simulate.orders import Choices
+from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot, key_of
 

@@ -41,19 +41,19 @@ from kschedx.fixes.harm import rollout_harm
 from kschedx.fixes.new_nodes import models, node_like
 from kschedx.fixes.prices import Dip
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
-from kschedx.simulate.controllers.kinds import controller_of
-from kschedx.simulate.scenarios.more_room import Ending, MoreRoom, rival_sentences
-from kschedx.simulate.scenarios.rollout.report import (
+from kschedx.scenarios.more_room import Ending, MoreRoom, rival_sentences
+from kschedx.scenarios.rollout.report import (
     FailedEdits,
     RolloutOutcome,
     RolloutRun,
 )
-from kschedx.simulate.scenarios.rollout.stuck_rollout import (
+from kschedx.scenarios.rollout.stuck_rollout import (
     StuckRollout,
     fixes_of_pending_pod,
     steps_for_stuck_pod,
 )
-from kschedx.simulate.scenarios.story import budget_warning, cause_of, evidence_of, victims_of
+from kschedx.scenarios.story import budget_warning, cause_of, evidence_of, victims_of
+from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import key_of
 

@@ -20,13 +20,13 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
+from kschedx.scenarios.rollout.description import format_requests
+from kschedx.scenarios.rollout.report import ArrivalSearch, NewPod
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.kubelet import MAX_FREED_SLOTS
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.description import format_requests
-from kschedx.simulate.scenarios.rollout.report import ArrivalSearch, NewPod
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 
 MAX_SIMULATED_CASES: Final = 4

@@ -13,18 +13,18 @@ from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.simulate.autoscaler import why_no_node
-from kschedx.simulate.events import SimulationEvent
-from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.rollout.report import (
+from kschedx.scenarios.rollout.report import (
     RolloutOutcome,
     RolloutRun,
     Thief,
     TimelineEntry,
     Wait,
 )
-from kschedx.simulate.scenarios.rollout.rollout import SimulatedRollout
-from kschedx.simulate.scenarios.story import broken_budgets, victims_of
+from kschedx.scenarios.story import broken_budgets, victims_of
+from kschedx.simulate.autoscaler import why_no_node
+from kschedx.simulate.events import SimulationEvent
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.simulate.scheduling import format_rejection, why_pending
 
 _SENTENCES: Final = {

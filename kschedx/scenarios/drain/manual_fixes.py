@@ -9,13 +9,13 @@ from kschedx.fixes.commands import kschedx, kubectl
 from kschedx.fixes.edits.edit import Cost
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix
+from kschedx.scenarios.drain.kubectl import BlockReason
+from kschedx.scenarios.drain.local_data import tied_node
+from kschedx.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
+from kschedx.scenarios.drain.operators.reaction import first_down
+from kschedx.scenarios.drain.report import DrainRun
 from kschedx.simulate.controllers.disruption import covered_pods
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.drain.kubectl import BlockReason
-from kschedx.simulate.scenarios.drain.local_data import tied_node
-from kschedx.simulate.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
-from kschedx.simulate.scenarios.drain.operators.reaction import first_down
-from kschedx.simulate.scenarios.drain.report import DrainRun
 
 _START_ANYWAY: Final = ManualStep(
     "Start anyway, and give the operator a few minutes. Read its log if the pod stays",

@@ -8,8 +8,8 @@ from kschedx.api.record import replace
 from kschedx.api.webhooks import ValidatingWebhookConfiguration, Webhook
 from kschedx.api.words import agree, few_names
 from kschedx.ecosystem.operator_budgets import EVICTION_WEBHOOKS
+from kschedx.scenarios.story import Story, name_pods
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.scenarios.story import Story, name_pods
 from kschedx.simulate.world import World
 
 _EVICTION: Final = "pods/eviction"

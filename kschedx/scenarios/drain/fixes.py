@@ -18,32 +18,32 @@ from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.harm import drain_harm, harm
 from kschedx.fixes.search import FixProblem, SearchLimits, search
-from kschedx.simulate.controllers.disruption import covered_pods
-from kschedx.simulate.scenarios.drain.damage import DrainDamage
-from kschedx.simulate.scenarios.drain.description import describe
-from kschedx.simulate.scenarios.drain.kubectl import (
+from kschedx.scenarios.drain.damage import DrainDamage
+from kschedx.scenarios.drain.description import describe
+from kschedx.scenarios.drain.kubectl import (
     NEEDED_OPTION,
     UnevictedPod,
 )
-from kschedx.simulate.scenarios.drain.local_data import waits_for_return
-from kschedx.simulate.scenarios.drain.maintenance import (
+from kschedx.scenarios.drain.local_data import waits_for_return
+from kschedx.scenarios.drain.maintenance import (
     Maintenance,
     SimulatedMaintenance,
 )
-from kschedx.simulate.scenarios.drain.remedies import (
+from kschedx.scenarios.drain.remedies import (
     REMEDIES,
     DrainTrial,
     Remedies,
     Remedy,
     edit_identity,
 )
-from kschedx.simulate.scenarios.drain.report import DrainOutcome, DrainRun
-from kschedx.simulate.scenarios.drain.risks import (
+from kschedx.scenarios.drain.report import DrainOutcome, DrainRun
+from kschedx.scenarios.drain.risks import (
     is_hopeless,
     with_needed_options,
     with_quick_stops,
 )
-from kschedx.simulate.scenarios.more_room import rival_sentences
+from kschedx.scenarios.more_room import rival_sentences
+from kschedx.simulate.controllers.disruption import covered_pods
 
 _MAX_DEPTH: Final = 5
 """Maximum number of remedies, such as adding a node, that one fix for a drain combines."""
