@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from functools import partial
 from typing import Final
 
 from kschedx.answers.replay import AllReplays
@@ -225,7 +224,7 @@ class Admissions:
     def _nodes(self) -> NodeCheck:
         setup, snapshot = self._replays.setup, self._replays.snapshot
         make = autoscaler_of(snapshot, setup.scheduler, setup.autoscaler)
-        scale_up = (lambda c: partial(make(c).answer, with_fixes=False)) if make else None
+        scale_up = (lambda c: make(c).answer) if make else None
         cluster = self._replays.of(Pod()).cluster
         return NodeCheck(cluster, setup.scheduler_for, setup.server, scale_up)
 

@@ -263,7 +263,7 @@ class PodFixSearch(Record, dict=True):
         pod = replacement_of(running, self.evidence.snapshot)
         # Under its own name, the replacement would take the place of the running pod.
         renamed = replace(pod, metadata=replace(pod.metadata, name=f"{pod.name}-new"))
-        scale_up = replay(renamed, with_fixes=False)
+        scale_up = replay(renamed)
         # Autopilot creates node groups as it needs them, so they cannot be read beforehand.
         node = self.evidence.cluster.nodes[running.spec.node_name].node
         return bool(scale_up.adds) or (is_autopilot(node) and scale_up.undecided)
@@ -311,10 +311,9 @@ class PodFixSearch(Record, dict=True):
 
     def _autoscaler_fixes(self) -> Iterator[Fix]:
         """Yield the changes with which the autoscaler would add a node for the pod."""
-        scale_up = self.evidence.scale_up
-        for answer in scale_up.answers if scale_up is not None else ():
-            if answer.fix is not None:
-                yield replace(answer.fix, approach=Approach.ADD_CAPACITY, targeted=True)
+        for found in self.evidence.pool_fixes.values():
+            for fix in found.items:
+                yield replace(fix, approach=Approach.ADD_CAPACITY, targeted=True)
 
     def _rollout_fixes(self) -> Iterator[Fix]:
         """Yield the fix that unblocks the rollout, if the pod's workload is stuck in one."""

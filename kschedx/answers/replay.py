@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Callable, Iterable, Sequence
-from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Final, TypeVar
 
@@ -18,7 +17,7 @@ from kschedx.api.release import Release
 from kschedx.api.spread import ParallelMap, split_into_parts
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
-from kschedx.autoscalers.factory import autoscaler_of
+from kschedx.autoscalers.factory import AutoscalerFactory, autoscaler_of
 from kschedx.cluster.needs import Need
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import workload_kind
@@ -129,12 +128,17 @@ class Replay:
         helpers = Helpers(
             self.replay_pod,
             self._simulate_recreation,
-            partial(autoscaler.answer, with_fixes=with_remedies) if autoscaler else None,
+            autoscaler.answer if autoscaler else None,
             self._settings.ignored,
         )
         found = replay_pod(
             pod, self.cluster, self.scheduler, helpers, with_nodes=with_nodes, with_drift=with_drift
         )
+        if with_remedies and found.replay_autoscaler and (make := self._make_autoscaler):
+            from kschedx.fixes.pools import PoolFixSearch
+
+            search = PoolFixSearch(pod, self.cluster, self.scheduler, make)
+            found = replace(found, pool_search=search)
         return within_known(found) if self.snapshot.unknown else found
 
     def replay_pod(self, pod: Pod) -> Evidence:
@@ -147,9 +151,12 @@ class Replay:
         return self._others[pod.key]
 
     @cached_property
+    def _make_autoscaler(self) -> AutoscalerFactory | None:
+        return autoscaler_of(self.snapshot, self.scheduler, self._settings, self._on_progress)
+
+    @cached_property
     def _autoscaler(self) -> Autoscaler | None:
-        autoscaler = autoscaler_of(self.snapshot, self.scheduler, self._settings, self._on_progress)
-        return autoscaler(self.cluster) if autoscaler is not None else None
+        return self._make_autoscaler(self.cluster) if self._make_autoscaler else None
 
     @cached_property
     def _control_plane(self) -> ControlPlane:

@@ -48,8 +48,8 @@ def new_names(cluster: ClusterView) -> Iterator[str]:
 class Autoscaler(Protocol):
     """A model of a cluster's node autoscaler, which adds nodes for unschedulable pods."""
 
-    def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
-        """Predict whether a node is added for the pod; `with_fixes` also searches for fixes."""
+    def answer(self, pod: Pod) -> ScaleUp:
+        """Predict whether a node is added for the pod."""
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that the autoscaler would add for these pods."""

@@ -30,8 +30,9 @@ from kschedx.autoscalers.scale_up import (
     ScaleUp,
     obstacle_in,
 )
+from kschedx.autoscalers.shortfalls import AtMaximum
 from kschedx.cluster.daemon_pods import first_pods
-from kschedx.cluster.new_nodes import clone_node, lasting_taints
+from kschedx.cluster.new_nodes import clone_node, drivers_objects, lasting_taints, per_node_labels
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import ZONE
@@ -42,11 +43,6 @@ from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
 from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Scheduler
-from kschedx.explain.rejections.blockers import causes_of
-from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.fixes.edits.autoscaler import RaiseGroupMaximum
-from kschedx.fixes.fix import Fix, steps
-from kschedx.fixes.node_counts import competitors, plan_nodes
 from kschedx.snapshot.group_members import (
     Members,
     group_creator,
@@ -192,20 +188,20 @@ class NodeGroupAnswers:
         self._with_copy: dict[str, ClusterView] = {}
         """The cluster with one more node, by the name of the node that is copied."""
 
-    def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
+    def answer(self, pod: Pod) -> ScaleUp:
         base = ScaleUp(CLUSTER_AUTOSCALER, "node group")
         reason = _STOPPED if self._stopped else _why_ignored(pod)
         if reason:
             return replace(base, reason=reason)
-        answers = [(group, self._ask(group, pod, with_fixes=with_fixes)) for group in self._groups]
+        answers = [(group, self._ask(group, pod)) for group in self._groups]
         willing = list(dict.fromkeys(group.pool for group, answer in answers if not answer.reason))
         if willing:
             node = NewNode(f"node group {join_names(willing, 'or')}")
             return replace(base, node=node, reported=self._reports)
         # The same fix for another zone of a pool is not another fix.
-        first_fixes = {group.pool: answer for group, answer in reversed(answers) if answer.fix}
+        first = {group.pool: answer for group, answer in reversed(answers) if answer.shortfalls}
         kept = (
-            answer if answer is first_fixes.get(group.pool) else replace(answer, fix=None)
+            answer if answer is first.get(group.pool) else replace(answer, shortfalls=())
             for group, answer in answers
         )
         unsuitable = (group for group, answer in answers if not answer.closeness and answer.decided)
@@ -297,7 +293,7 @@ class NodeGroupAnswers:
         except CycleError:
             return False
 
-    def _ask(self, group: NodeGroup, pod: Pod, *, with_fixes: bool) -> GroupAnswer:
+    def _ask(self, group: NodeGroup, pod: Pod) -> GroupAnswer:
         templates = group.templates
         if not templates:
             return _without_template(group)
@@ -318,13 +314,11 @@ class NodeGroupAnswers:
                 return GroupAnswer(group.name, why, decided=False)
             why = f"{group.skip_reason}, although one more would take the pod"
             obstacle = group.obstacle
-            if not (with_fixes and group.full):
-                return GroupAnswer(group.name, why, closeness=1 + group.full, obstacle=obstacle)
+            if not group.full:
+                return GroupAnswer(group.name, why, closeness=1, obstacle=obstacle)
             like = next(likes[0] for zone, likes in templates.items() if zone not in rejected)
-            edit, fix = self._higher_maximum(group, like, pod)
-            return GroupAnswer(
-                group.name, why, remedy=edit.change, fix=fix, closeness=2, obstacle=obstacle
-            )
+            full = AtMaximum(group.size, like.name, self._ignored)
+            return GroupAnswer(group.name, why, shortfalls=(full,), closeness=2, obstacle=obstacle)
         if self._reports and group.status is None:
             why = (
                 "one more would take the pod, but it is not known whether the autoscaler manages it"
@@ -351,46 +345,25 @@ class NodeGroupAnswers:
             )
         return GroupAnswer(group.name, "")
 
-    def _higher_maximum(
-        self, group: NodeGroup, like: NodeView, pod: Pod
-    ) -> tuple[RaiseGroupMaximum, Fix]:
-        """Return the maximum with which all pods fit that wait for a node of the group."""
-        node, pods = AddNode.of(like), [self._cluster.view(pod)]
-        rivals = competitors(node, pods, self._cluster, self._scheduler)
-        pods += (rival for rival in rivals if not _why_ignored(rival.pod))
-        count, effect = 1, "The pod fits the next node of that group."
-        if pods[1:]:
-            plan = plan_nodes(node, pods, self._cluster, self._scheduler)
-            count, nodes = plan.count, format_count(plan.count, "more node")
-            effect = (
-                f"{nodes} then {agree(count, 'takes', 'take')} the {len(plan.placed)} "
-                "pods that wait for that group."
-            )
-            if plan.is_estimate:
-                effect = (
-                    f"The requests of the {len(pods)} pods that wait for "
-                    f"that group need at least {nodes}."
-                )
-        edit = RaiseGroupMaximum(group.name, group.size + count)
-        result = f"fits a new node from {CLUSTER_AUTOSCALER}"
-        return edit, Fix(
-            (edit,), result, steps=steps((edit,), pod, self._cluster), effects=(effect,)
-        )
+    @cached_property
+    def _ignored(self) -> frozenset[str]:
+        return frozenset(key for key, pod in self._cluster.waiting.items() if _why_ignored(pod.pod))
 
     def _rejection(self, like: NodeView, pod: Pod) -> str:
         """Return why a new copy of the node `like` would reject the pod; empty if the pod fits."""
-        edit = AddNode.of(like)
-        node = next(edit.objects(edit.names, self._cluster))
-        assert isinstance(node, Node)
+        cluster, name = self._cluster, f"new-like-{like.name}"
+        node = clone_node(like.node, name, per_node_labels(like.node, cluster.snapshot))
         # Most groups are for other pods, which shows without the new node's first pods.
         with suppress(CycleError):
             rules = self._scheduler.rules(self._cluster.view(pod), self._cluster)
             first = rules.verdicts_on(NodeView(node))[:1]
             if first and isinstance(first[0].causes[0], UntoleratedTaint | NodeAffinityMismatch):
-                return causes_of(first)[0].message
+                return "; ".join(first[0].causes[0].clauses())
         if like.name not in self._with_copy:
-            self._with_copy[like.name] = edit.apply_to_cluster(self._cluster)
-        return rejection(pod, edit.name, self._with_copy[like.name], self._scheduler)
+            drivers = drivers_objects(name, like.name, cluster.snapshot)
+            objects = [node, *first_pods(node, like, cluster), *drivers]
+            self._with_copy[like.name] = cluster.with_objects(objects)
+        return rejection(pod, name, self._with_copy[like.name], self._scheduler)
 
 
 def _new_node(like: NodeView, name: str, group: NodeGroup) -> Node:
@@ -420,10 +393,10 @@ def rejection(pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler) -
     """Return why the scheduler rejects a node for the pod; empty if the pod fits."""
     try:
         rules = scheduler.rules(cluster.view(pod), cluster)
-        causes = causes_of(rules.verdicts_on(cluster.nodes[node]))
+        verdicts = rules.verdicts_on(cluster.nodes[node])
     except CycleError as error:
         return str(error)
-    return causes[0].message if causes else ""
+    return next(("; ".join(cause.clauses()) for each in verdicts for cause in each.causes), "")
 
 
 def _why_ignored(pod: Pod) -> str:

@@ -29,11 +29,11 @@ class TwoAutoscalers:
     def _second_model(self) -> Autoscaler:
         return self._second(self._cluster)
 
-    def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
-        answer = self._first.answer(pod, with_fixes=with_fixes)
+    def answer(self, pod: Pod) -> ScaleUp:
+        answer = self._first.answer(pod)
         if answer.adds:
             return answer
-        other = self._second_model.answer(pod, with_fixes=with_fixes)
+        other = self._second_model.answer(pod)
         if _closeness(other) > _closeness(answer):
             answer, other = other, answer
         if answer.adds or not other.headline:

@@ -1,7 +1,6 @@
-"""Predicts whether Karpenter adds a node for a pod, and finds fixes if it does not."""
+"""Predicts whether Karpenter adds a node for a pod, and what a NodePool lacks otherwise."""
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
@@ -13,11 +12,9 @@ from kschedx.api.karpenter import (
 )
 from kschedx.api.meta import Condition
 from kschedx.api.pod import Pod, PodCondition
-from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, milli, whole
+from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, milli
 from kschedx.api.record import cached_property, replace
-from kschedx.api.selectors import IN
 from kschedx.api.words import OnProgress, no_progress
-from kschedx.api.work import SearchKind
 from kschedx.autoscalers.autoscaler import AddedNode, new_names
 from kschedx.autoscalers.catalogue import Catalogue, node_class_of
 from kschedx.autoscalers.cluster_autoscaler import rejection
@@ -39,7 +36,6 @@ from kschedx.autoscalers.karpenter.refusals import (
     Untolerated,
 )
 from kschedx.autoscalers.karpenter.request import PodToProvision
-from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.volumes import unread_kind
 from kschedx.autoscalers.scale_up import (
@@ -49,16 +45,13 @@ from kschedx.autoscalers.scale_up import (
     Obstacle,
     ScaleUp,
 )
+from kschedx.autoscalers.shortfalls import LimitsInUse, Shortfall, ValueNotAllowed
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import CAPACITY_TYPE, NODE_POOL, PROVIDERS, ZONE
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.fixes.edits.autoscaler import AllowCapacityType, NodePoolEdit, RaiseNodePoolLimit
-from kschedx.fixes.fix import Fix, Fixes, steps
-from kschedx.fixes.harm import harm
-from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.snapshot.instance_types import UNKNOWN_RESOURCES
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -106,7 +99,7 @@ class KarpenterAnswers:
         self._on_progress = on_progress
         self._served_if_free: dict[str, set[str]] = {}
 
-    def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
+    def answer(self, pod: Pod) -> ScaleUp:
         unschedulable = _mark_unschedulable(pod)
         if unschedulable is pod:
             snapshot, planned = self._cluster.snapshot, self._current_plan
@@ -140,16 +133,7 @@ class KarpenterAnswers:
         reason = _why_ignored(planned, pod, snapshot)
         if reason:
             return replace(base, reason=reason)
-        answers = tuple(self._answers(planned, pod, snapshot, with_fixes=with_fixes))
-        stopped = (
-            (
-                "the search stopped at its limit, "
-                f"so a larger change of NodePool {answer.name} may help"
-            )
-            for answer in answers
-            if answer.limit_hit
-        )
-        return replace(base, answers=answers, notes=(*base.notes, *stopped))
+        return replace(base, answers=tuple(self._answers(planned, pod, snapshot)))
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that Karpenter would add for these pods.
@@ -222,28 +206,19 @@ class KarpenterAnswers:
         ):
             yield "Karpenter's own event lists three possible causes; the one above is the true one"
 
-    def _answers(
-        self, planned: Plan, pod: Pod, snapshot: Snapshot, *, with_fixes: bool
-    ) -> Iterator[GroupAnswer]:
+    def _answers(self, planned: Plan, pod: Pod, snapshot: Snapshot) -> Iterator[GroupAnswer]:
         request = request_of(pod, snapshot, self._provisioner.settings)
         for name, reason in planned.refusals_of(pod).items():
             template = planned.templates[name]
-            edits = list(_remedies(reason, template, request))
-            problem = _NodePoolProblem(edits, pod, self._cluster, snapshot, self._plan)
-            found = search(problem, SearchLimits(max_fixes=1)) if with_fixes and edits else Fixes()
-            fix = next(iter(found.items), None)
-            edit = fix.edits[0] if fix is not None else None
             unread = self._zones_unread(reason, template)
             limited = _is_limited(reason) and self._adds_node_if_free(name, pod, snapshot)
             yield GroupAnswer(
                 name,
                 unread or explain_refusal(reason, template, request),
                 not (unread or self._may_know_more(reason, template)),
-                edit.change if isinstance(edit, NodePoolEdit) else "",
-                fix,
-                _CHECKS.index(type(reason)) if type(reason) in _CHECKS else 0,
-                Obstacle.LIMIT if limited else None,
-                found.limit_hit,
+                shortfalls=tuple(_shortfalls(reason, template, request)),
+                closeness=_CHECKS.index(type(reason)) if type(reason) in _CHECKS else 0,
+                obstacle=Obstacle.LIMIT if limited else None,
             )
         for name, why in planned.skipped.items():
             skipped = _why_skipped(name, planned, snapshot)
@@ -306,38 +281,6 @@ class KarpenterAnswers:
                 each.key for node in nodes if node.template.name == name for each in node.pods
             }
         return pod.key in known[name]
-
-
-@dataclass
-class _NodePoolProblem(FixProblem[Trial]):
-    """The search for NodePool edits that make Karpenter create a node for a pod.
-
-    Testing an edit takes a whole provisioning pass.
-    """
-
-    edits: Iterable[NodePoolEdit]
-    pod: Pod
-    cluster: ClusterView
-    snapshot: Snapshot
-    """The cluster's snapshot, with the pod marked as unschedulable."""
-    make_plan: Callable[[Snapshot], Plan]
-    kind = SearchKind.NODE_POOL_CHANGES
-
-    def trials(self) -> Iterator[Trial]:
-        return (Trial((edit,)) for edit in self.edits)
-
-    def replay(self, trial: Trial) -> Fix | None:
-        (edit,) = trial.edits
-        assert isinstance(edit, NodePoolEdit)
-        node_pool = edit.apply_to_node_pool(self.snapshot.all(NodePool)[edit.node_pool])
-        if self.make_plan(self.snapshot.with_objects((node_pool,))).new_node_for(self.pod) is None:
-            return None
-        reason = harm(trial.edits, self.pod, self.cluster)
-        effects = (f"{KARPENTER} would then add a node.",)
-        return Fix(trial.edits, f"{KARPENTER} adds a node", harm=reason, effects=effects)
-
-    def describe(self, fix: Fix) -> Fix:
-        return replace(fix, steps=steps(fix.edits, self.pod, self.cluster))
 
 
 def _is_limited(reason: NodePoolRefusal) -> bool:
@@ -450,51 +393,18 @@ def _why_skipped(name: str, planned: Plan, snapshot: Snapshot) -> str:
     return f"it is not ready{f' ({states[0]})' if states else ''}"
 
 
-def _remedies(
+def _shortfalls(
     reason: NodePoolRefusal, template: Template, request: PodToProvision
-) -> Iterator[NodePoolEdit]:
-    """Yield edits that may make the NodePool accept the pod, the smallest edit first."""
-    if isinstance(reason, LimitReached) and reason.nodes:
-        nodes = whole(template.node_pool.spec.limits[room.NODES]) + 1
-        yield RaiseNodePoolLimit(template.name, ((room.NODES, str(nodes)),))
-    elif isinstance(reason, LimitReached | NoInstanceType) and reason.left:
-        yield from _higher_limits(reason.left, template, request)
-    if isinstance(reason, NoInstanceType):
-        for place, requirement in enumerate(template.node_pool.spec.template.spec.requirements):
-            if (
-                requirement.key == CAPACITY_TYPE
-                and requirement.operator == IN
-                and _ON_DEMAND not in requirement.values
-            ):
-                yield AllowCapacityType(template.name, _ON_DEMAND, place)
-
-
-def _higher_limits(
-    left: ResourceAmounts, template: Template, request: PodToProvision
-) -> Iterator[NodePoolEdit]:
-    """Yield edits that raise the NodePool's limits, so that it can add a node for the pod.
-
-    `left` is what the limits still allow. The edit for the smallest instance type comes first.
-    """
+) -> Iterator[Shortfall]:
+    """Yield the settings of a NodePool whose change may make it accept the pod."""
     limits = template.node_pool.spec.limits
-    if any(milli(limits[name]) == 0 for name in left):
-        return  # somebody has switched the NodePool off
-    large = (
-        instance_type
-        for instance_type in template.machines
-        if room.fits(request.needs, instance_type.allocatable)
-    )
-    sizes = sorted(
-        large, key=lambda instance_type: (instance_type.capacity.get(CPU, 0), instance_type.name)
-    )
-    higher = (
-        tuple(
-            (name, room.to_quantity(name, milli(limits[name]) + machine.capacity[name] - rest))
-            for name, rest in left.items()
-            if machine.capacity.get(name, 0) > rest
-        )
-        for machine in sizes
-    )
-    yield from (
-        RaiseNodePoolLimit(template.name, raised) for raised in dict.fromkeys(higher) if raised
-    )
+    if isinstance(reason, LimitReached) and reason.nodes:
+        yield LimitsInUse({room.NODES: 0}, ({room.NODES: 1000},))
+    elif isinstance(reason, LimitReached | NoInstanceType) and reason.left:
+        large = (each for each in template.machines if room.fits(request.needs, each.allocatable))
+        sizes = sorted(large, key=lambda each: (each.capacity.get(CPU, 0), each.name))
+        if all(milli(limits[name]) for name in reason.left):  # else it is switched off on purpose
+            yield LimitsInUse(reason.left, tuple(each.capacity for each in sizes))
+    allowed = template.requirements.get(CAPACITY_TYPE)
+    if isinstance(reason, NoInstanceType) and allowed and _ON_DEMAND not in allowed.values:
+        yield ValueNotAllowed(CAPACITY_TYPE, _ON_DEMAND)

@@ -5,7 +5,8 @@ if it cannot be about another pool.
 """
 
 import enum
-from typing import Final, Protocol
+from collections.abc import Callable
+from typing import Final
 
 from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.lazy_regex import lazy_compile
@@ -14,6 +15,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, replace
 from kschedx.api.words import format_count, join_names, noun_and_names
+from kschedx.autoscalers.shortfalls import Shortfall
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.events import Reported, events_of, later_group_failures
 from kschedx.cluster.home import Home
@@ -26,7 +28,6 @@ from kschedx.ecosystem.event_phrases import (
     unsuitable_groups,
 )
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
-from kschedx.fixes.fix import Fix
 
 OTHERS: Final = "(others)"
 """The placeholder name for node groups that the snapshot does not show."""
@@ -85,14 +86,12 @@ class GroupAnswer(Record):
     """Whether the snapshot has enough information about the group to decide."""
     remedy: str = ""
     """A change, verified by simulation, that makes the group add a node; empty if none is known."""
-    fix: Hidden[Fix | None] = None
-    """The change in `remedy` as a Fix; None if there is no change to make in the cluster."""
+    shortfalls: Hidden[tuple[Shortfall, ...]] = ()
+    """The settings of the group whose change may make it add a node."""
     closeness: Hidden[int] = 0
     """A score for how close this group is to adding a node for the pod; higher is closer."""
     obstacle: Hidden[Obstacle | None] = None
     """The limit or failure that stops this group from adding a suitable node; None if none does."""
-    limit_hit: Hidden[bool] = False
-    """Whether the search for a remedy stopped at its limit."""
 
 
 class NewNode(Record):
@@ -405,7 +404,5 @@ def _name_taints(event: Reported) -> str:
     return f"the {noun_and_names('taint', names)}" if names else "a taint"
 
 
-class ReplayAutoscaler(Protocol):
-    """A function that predicts whether the cluster's autoscaler adds a node for a pod."""
-
-    def __call__(self, pod: Pod, /, *, with_fixes: bool = ...) -> ScaleUp: ...
+ReplayAutoscaler = Callable[[Pod], ScaleUp]
+"""A function that predicts whether the cluster's autoscaler adds a node for a pod."""

@@ -23,7 +23,7 @@ class UnreadNodePools:
             {node_labels[NODE_POOL] for node_labels in labels if NODE_POOL in node_labels}
         )
 
-    def answer(self, pod: Pod, *, with_fixes: bool = True) -> ScaleUp:
+    def answer(self, pod: Pod) -> ScaleUp:
         if is_one_per_node(pod):
             return ScaleUp(KARPENTER, "NodePool", reason=IGNORES_DAEMON_PODS)
         answers = (GroupAnswer(name, "it was not read", decided=False) for name in self._names)

@@ -1,7 +1,7 @@
 """The controllers, autoscalers and provisioners that the investigation finds at fault."""
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from functools import cache, partial
+from functools import cache
 from itertools import islice
 from typing import Final
 
@@ -124,7 +124,7 @@ class BrokenActors(Actors):
             if self._scheduler.serves(view):
                 oldest.setdefault(self._family(view.pod), view)
         model = self._autoscaler(cluster) if self._autoscaler and oldest else None
-        replay = partial(model.answer, with_fixes=False) if model else None
+        replay = model.answer if model else None
         return [
             Evidence(self._scheduler.attempt(view, cluster), cluster, replay_autoscaler=replay)
             for view in islice(oldest.values(), _MAX_WORKLOADS)

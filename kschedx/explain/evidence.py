@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Hashable, Iterable, Sequence, Set
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from functools import cache, partial
-from typing import TypeVar
+from typing import TYPE_CHECKING, TypeVar
 
 from kschedx.api.event import Event
 from kschedx.api.meta import Object
@@ -55,6 +55,10 @@ from kschedx.fixes.resource_rules import with_resource
 from kschedx.snapshot.snapshot import Snapshot
 from kschedx.snapshot.unknown_fields import UNNAMED
 
+if TYPE_CHECKING:
+    from kschedx.fixes.fix import Fixes
+    from kschedx.fixes.pools import PoolFixSearch
+
 C = TypeVar("C", bound=Cause)
 
 
@@ -85,6 +89,8 @@ class Evidence(Record, dict=True):
     """Why a skipped pod, such as a gated one, would stay Pending if tried; empty if it fits."""
     replay_autoscaler: ReplayAutoscaler | None = None
     """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
+    pool_search: PoolFixSearch | None = None
+    """The search for changes of the autoscaler's pools; None if they are not asked for."""
     ignores_autoscaler: bool = False
     """Whether the user has asked to leave the autoscaler out."""
     replayed: bool = True
@@ -254,6 +260,12 @@ class Evidence(Record, dict=True):
         if self.situation is Situation.REJECTED_BEFORE_NODES:
             return forecast if forecast and forecast.node else None  # it lacks more than a node
         return with_events(forecast, self.home, self.waited)
+
+    @cached_property
+    def pool_fixes(self) -> Mapping[str, Fixes]:
+        """The changes with which the autoscaler would add a node, by pool."""
+        search = self.pool_search
+        return search.run(self.scale_up) if search and self.scale_up else {}
 
     @property
     def gets_new_node(self) -> bool:

@@ -17,6 +17,7 @@ from kschedx.cluster.statements import Sentence, Statement, as_statement
 from kschedx.cluster.workload import WorkloadState
 from kschedx.engine.attempt import UNKNOWN_SCORING
 from kschedx.engine.traces import NodeTrace, Verdict
+from kschedx.explain.autoscaling.remedies import with_remedies
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.what_if import NOTHING, PreemptionSummary, WhatIf
 from kschedx.explain.leads.lead import Lead
@@ -403,7 +404,7 @@ def explain(
         otherwise=_explain_if_tried(evidence.if_tried, with_nodes=with_nodes),
         also_blocked=evidence.also_blocked,
         what_if=evidence.what_if,
-        scale_up=evidence.scale_up,
+        scale_up=evidence.scale_up and with_remedies(evidence.scale_up, evidence.pool_fixes),
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
     )

@@ -1,7 +1,6 @@
 """Replays Kueue for the workloads of the manifests: can their queues ever admit them?"""
 
 from collections.abc import Collection, Iterator, Sequence
-from functools import partial
 from typing import Final
 
 from kschedx.api import kueue as api
@@ -159,7 +158,7 @@ def replay_kueue_jobs(applied: Applied) -> KueueJobs:
     simulated = [live.key for target in targets for live in applied.pods(target)]
     plane = applied.control_plane
     cluster, scaling = applied.world.cluster.without_pods(simulated), plane.autoscaling
-    scale_up = (lambda c: partial(scaling.of(c).answer, with_fixes=False)) if scaling else None
+    scale_up = (lambda c: scaling.of(c).answer) if scaling else None
     nodes = NodeCheck(cluster, plane.scheduler_for, plane.server, scale_up)
     jobs = []
     for submission, workload in zip(submitted, planned, strict=True):

@@ -104,7 +104,7 @@ def scale_up(world: World, pod: Pod, model: _Model | None = None) -> ScaleUp | N
     autoscaler = (model or _model_now(world))()
     if autoscaler is None:
         return None
-    answer = autoscaler.answer(pod, with_fixes=False)
+    answer = autoscaler.answer(pod)
     if answer.adds is False or answer.trouble:
         return answer
     failure = world.actors.failure(Need(NeedKind.NODE, answer.autoscaler), pod)

@@ -37,7 +37,7 @@ def answer(case: Object) -> ScaleUp:
     config = case.get("config")
     configuration = KubeConfiguration() if config is None else parse_configuration(config)
     scheduler = KubeScheduler(release, configuration)
-    return NodeGroupAnswers(cluster, scheduler).answer(pod.pod, with_fixes=False)
+    return NodeGroupAnswers(cluster, scheduler).answer(pod.pod)
 
 
 def _of_blank(item: Object) -> bool:

@@ -28,7 +28,6 @@ class Templates:
         *,
         relax_min_values: bool,
     ) -> None:
-        self.node_pools = node_pools
         self.skipped: dict[str, str] = {}
         self.too_few_values: dict[str, Sequence[str]] = {}
         self.tolerate_preferences = any(

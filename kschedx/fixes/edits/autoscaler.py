@@ -25,16 +25,16 @@ class AutoscalerEdit(Edit):
         "New nodes cost money, so whoever runs the nodes must agree.",
     )
 
+    @property
+    def change(self) -> str:
+        """The change in words, without the pool's name."""
+        raise NotImplementedError
+
 
 class NodePoolEdit(AutoscalerEdit):
     """Base class of the edits of one NodePool."""
 
     node_pool: str
-
-    @property
-    def change(self) -> str:
-        """The change in words, without the NodePool's name."""
-        raise NotImplementedError
 
     @property
     def message(self) -> str:
@@ -116,7 +116,6 @@ class RaiseGroupMaximum(AutoscalerEdit):
 
     @property
     def change(self) -> str:
-        """The change in words, without the node group's name."""
         return f"raise the maximum to {self.after} nodes"
 
     @property

@@ -261,7 +261,7 @@ class AutoscalerHeldBack(LacksRoom):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         scale_up = _scale_up(evidence)
-        if any(answer.fix is not None for answer in scale_up.answers):
+        if any(found.items for found in evidence.pool_fixes.values()):
             return
         confirm = describe_command(evidence.pod)
         if scale_up.event is None and self.autoscaler == KARPENTER:
@@ -280,7 +280,7 @@ class AutoscalerHeldBack(LacksRoom):
         is_fault = self.obstacle in (Obstacle.NOT_READY, Obstacle.FAULT)
         approach = Approach.REPAIR if is_fault else Approach.ADD_CAPACITY
         step = ManualStep(action, confirm=confirm, approach=approach, targeted=True)
-        if scale_up.nearest is not None and scale_up.nearest.limit_hit:
+        if any(found.limit_hit for found in evidence.pool_fixes.values()):
             step = replace(step, why_untested="The search for a value stopped at the work limit.")
         yield step
 

@@ -1,0 +1,119 @@
+"""The changes of NodePools and node groups with which an autoscaler adds a node for a pod."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+
+from kschedx.api.karpenter import NodePool
+from kschedx.api.pod import Pod
+from kschedx.api.quantity import exact, from_thousandths, milli
+from kschedx.api.record import Record, replace
+from kschedx.api.selectors import IN
+from kschedx.api.words import agree, format_count
+from kschedx.api.work import SearchKind
+from kschedx.autoscalers.factory import AutoscalerFactory
+from kschedx.autoscalers.scale_up import ScaleUp
+from kschedx.autoscalers.shortfalls import AtMaximum, LimitsInUse, Shortfall, ValueNotAllowed
+from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
+from kschedx.engine.scheduler import Scheduler
+from kschedx.fixes.edits.added_nodes import AddNode
+from kschedx.fixes.edits.autoscaler import (
+    AllowCapacityType,
+    NodePoolEdit,
+    RaiseGroupMaximum,
+    RaiseNodePoolLimit,
+)
+from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.fixes.harm import harm
+from kschedx.fixes.node_counts import competitors, plan_nodes
+from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
+
+
+class PoolFixSearch(Record):
+    """The inputs of the search for changes of the pools that add no node for a pod."""
+
+    pod: Pod
+    cluster: ClusterView
+    scheduler: Scheduler
+    autoscaler: AutoscalerFactory
+
+    def run(self, scale_up: ScaleUp) -> dict[str, Fixes]:
+        """Return the fixes of each pool that has a shortfall, by the name in its answer."""
+        found = {}
+        for answer in scale_up.answers:
+            match answer.shortfalls:
+                case (AtMaximum() as full,):
+                    found[answer.name] = Fixes((self._higher_maximum(answer.name, full),))
+                case (_, *_):
+                    node_pool = self.cluster.snapshot.all(NodePool)[answer.name]
+                    edits = (edit for each in answer.shortfalls for edit in _edits(node_pool, each))
+                    problem = _NodePoolProblem(edits, self)
+                    found[answer.name] = search(problem, SearchLimits(max_fixes=1))
+        return found
+
+    def _higher_maximum(self, group: str, full: AtMaximum) -> Fix:
+        """Return the maximum with which all pods fit that wait for a node of the group."""
+        cluster = self.cluster
+        node, pods = AddNode.of(cluster.nodes[full.like]), [cluster.view(self.pod)]
+        rivals = competitors(node, pods, cluster, self.scheduler)
+        pods += (rival for rival in rivals if rival.key not in full.ignored)
+        count, effect = 1, "The pod fits the next node of that group."
+        if pods[1:]:
+            plan = plan_nodes(node, pods, cluster, self.scheduler)
+            count, nodes = plan.count, format_count(plan.count, "more node")
+            effect = (
+                f"{nodes} then {agree(count, 'takes', 'take')} the {len(plan.placed)} "
+                "pods that wait for that group."
+            )
+            if plan.is_estimate:
+                effect = (
+                    f"The requests of the {len(pods)} pods that wait for "
+                    f"that group need at least {nodes}."
+                )
+        edits = (RaiseGroupMaximum(group, full.size + count),)
+        result = f"fits a new node from {CLUSTER_AUTOSCALER}"
+        return Fix(edits, result, steps=steps(edits, self.pod, cluster), effects=(effect,))
+
+
+@dataclass
+class _NodePoolProblem(FixProblem[Trial]):
+    """The search for an edit of one NodePool. Testing an edit takes a whole provisioning pass."""
+
+    edits: Iterable[NodePoolEdit]
+    given: PoolFixSearch
+    kind = SearchKind.NODE_POOL_CHANGES
+
+    def trials(self) -> Iterator[Trial]:
+        return (Trial((edit,)) for edit in self.edits)
+
+    def replay(self, trial: Trial) -> Fix | None:
+        pod, cluster = self.given.pod, self.given.cluster
+        added = self.given.autoscaler(trial.edits[0].apply_to_cluster(cluster)).plan([pod])
+        if not any(pod.key in node.pods for node in added):
+            return None
+        reason = harm(trial.edits, pod, cluster)
+        effects = (f"{KARPENTER} would then add a node.",)
+        return Fix(trial.edits, f"{KARPENTER} adds a node", harm=reason, effects=effects)
+
+    def describe(self, fix: Fix) -> Fix:
+        return replace(fix, steps=steps(fix.edits, self.given.pod, self.given.cluster))
+
+
+def _edits(node_pool: NodePool, shortfall: Shortfall) -> Iterator[NodePoolEdit]:
+    """Yield edits that may make the NodePool accept the pod, the smallest edit first."""
+    if isinstance(shortfall, LimitsInUse):
+        limits = node_pool.spec.limits
+        higher = (
+            tuple(
+                (name, exact(name, from_thousandths(name, milli(limits[name]) + size[name] - rest)))
+                for name, rest in shortfall.left.items()
+                if size.get(name, 0) > rest
+            )
+            for size in shortfall.sizes
+        )
+        for raised in filter(None, dict.fromkeys(higher)):
+            yield RaiseNodePoolLimit(node_pool.name, raised)
+    elif isinstance(shortfall, ValueNotAllowed):
+        for place, each in enumerate(node_pool.spec.template.spec.requirements):
+            if (each.key, each.operator) == (shortfall.label, IN):
+                yield AllowCapacityType(node_pool.name, shortfall.value, place)
