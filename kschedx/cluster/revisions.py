@@ -16,7 +16,13 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import replace
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.revision import ControllerRevision, Revision
-from kschedx.api.workloads.workload import REVISION_LABEL, TEMPLATE_HASH_LABEL, Rollable, Workload
+from kschedx.api.workloads.workload import (
+    RESTART_ANNOTATION,
+    REVISION_LABEL,
+    TEMPLATE_HASH_LABEL,
+    Rollable,
+    Workload,
+)
 from kschedx.cluster.ownership import Owner, owner_of, pods_by_owner, pods_of
 from kschedx.cluster.views import ClusterView
 from kschedx.snapshot.custom_resources import value_at
@@ -273,3 +279,13 @@ def without_hash(template: PodTemplate) -> PodTemplate:
         return template
     labels = {k: v for k, v in metadata.labels.items() if k != TEMPLATE_HASH_LABEL}
     return replace(template, metadata=replace(metadata, labels=labels))
+
+
+def with_restart_annotation(item: Rollable) -> Rollable:
+    """Return the workload with a template annotation that triggers a rollout and nothing else."""
+
+    def annotate(template: PodTemplate) -> PodTemplate:
+        annotations = {**template.metadata.annotations, RESTART_ANNOTATION: "true"}
+        return replace(template, metadata=replace(template.metadata, annotations=annotations))
+
+    return item.with_each_template(annotate)

@@ -15,7 +15,7 @@ from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.operators import MAY_NEED_DELETION
 from kschedx.fixes.diffs import Diff, diff_of
-from kschedx.fixes.edits.added_nodes import AddNode
+from kschedx.fixes.edits.added_nodes import AddNode, is_new_node
 from kschedx.fixes.edits.corrections import UndoRollout
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import (
@@ -28,13 +28,15 @@ from kschedx.fixes.edits.edit import (
     Wording,
 )
 from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.edits.moves import move_prices
+from kschedx.fixes.edits.moves import MovePod, move_prices
 from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.placement import ChangeHostPort
 from kschedx.fixes.fix import Effect, Fix, Fixes, steps
 from kschedx.fixes.lasting import Lasting, make_lasting, template_source, with_deletion
-from kschedx.fixes.prices import Restart, eviction_sentences, group_clause, restart_of
+from kschedx.fixes.prices import Dip, Restart, eviction_sentences, group_clause, restart_of
+from kschedx.fixes.promises import Action, promise
 from kschedx.fixes.recreation import recreatable, written_spec
+from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -53,6 +55,7 @@ def advise(  # noqa: PLR0913 - each is an option
     several_sets: bool = False,
     planned: bool = False,
     unit: Callable[[str], Unit] | None = None,
+    baseline: Outcome | None = None,
 ) -> Fixes:
     """Add explanatory sentences and YAML diffs to each fix that does not have them yet.
 
@@ -71,6 +74,7 @@ def advise(  # noqa: PLR0913 - each is an option
         several_sets=several_sets,
         planned=planned,
         unit=unit,
+        baseline=baseline,
     )
     items: list[Fix] = []
     for fix in fixes.items:
@@ -98,11 +102,11 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
         fix = replace(fix, effects=(), prices=manual.untested)
     elif isinstance(manual, ManualStep):
         return _advise_manual(fix, manual, words) if manual.in_template else fix
-    words = replace(words, alone=len(fix.edits) == 1 and bool(fix.nodes))
     restart = restart_of(fix.edits, words)
     if new:  # that rollout's dip is the fix's doing only if the fix changes the strategy
         restart = Restart(dip=restart.dip if any(e.changes_strategy for e in fix.edits) else None)
-    fix = replace(fix, dips=fix.dips or tuple(filter(None, [restart.dip])))
+    dip = Dip.of(fix.outcome, words) if fix.outcome else restart.dip
+    fix = replace(fix, dips=fix.dips or tuple(filter(None, [dip])))
     places = _places(fix, words)
     lasting = tuple(dict.fromkeys(sentence for place in places for sentence in place.sentences))
     if any(place.step.code == RecreatePods.code for place in places):  # the fix says so already
@@ -114,12 +118,13 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
     sentences = (
         *_instructions(fix, words),
         *_follow_ups(fix, words, new=new),
-        *_outcome(fix, words, starts_rollout=restart.starts_rollout),
+        *(_promise if fix.outcome else _outcome)(fix, words, starts_rollout=restart.starts_rollout),
         *(["Then there is no downtime."] if no_downtime else []),
-        *eviction_sentences(fix.edits, fix.evicts, words),
+        *eviction_sentences(fix.edits, () if fix.outcome else fix.evicts, words),
         *(fix.advice.notes if fix.advice else ()),
         *move_prices(fix.edits, words),
         *fix.prices,
+        *fix.notes,
         *_recreation(fix, words),
         *(note for edit in fix.edits for note in edit.caveats(words)),
         *lasting,
@@ -208,6 +213,25 @@ def _warning(fix: Fix, words: Wording) -> str:
 # Effects
 
 
+def _promise(fix: Fix, words: Wording, *, starts_rollout: bool) -> Iterator[str]:
+    assert fix.outcome is not None
+    action = Action.NEW_ROLLOUT if starts_rollout else Action.FIX
+    if isinstance(fix.edits[0], UndoRollout):
+        action = Action.ROLLBACK
+    return promise(fix.outcome, words, action, _where(fix))
+
+
+def _where(fix: Fix) -> str:
+    """Name the nodes that the pod then fits; empty if the instruction has said that."""
+    first, *others = fix.edits
+    nodes = fix.nodes or (fix.outcome.nodes[:1] if fix.outcome else ())
+    if not nodes or (first.tells_effect and not others):
+        return ""
+    if {edit.node for edit in fix.edits if isinstance(edit, NodeEdit | MovePod)} == {*nodes}:
+        return "there"
+    return best_names(["the new node" if is_new_node(n) else n for n in nodes], fix.other_nodes)
+
+
 def _outcome(fix: Fix, words: Wording, *, starts_rollout: bool) -> Iterator[str]:
     """Yield sentences on what the fix achieves, any rollout, and any loss of Ready pods."""
     effects = list[Effect | str](
@@ -240,7 +264,6 @@ def _places_all(fix: Fix) -> bool:
 
 
 def _default_effects(fix: Fix, words: Wording) -> Iterator[Effect]:
-    first = fix.edits[0]
     if not _places_all(fix):
         yield Effect(f"this places only {fix.placed_count} of the {fix.waiting_count} waiting pods")
     elif fix.other_placed_count and not fix.is_estimate:
@@ -257,13 +280,8 @@ def _default_effects(fix: Fix, words: Wording) -> Iterator[Effect]:
         yield Effect(f"{every} waiting pods then fit")
     elif not fix.nodes:
         yield from [Effect(fix.result)] if fix.result else []
-    elif not (words.alone and first.tells_effect):
-        new = {edit.name for edit in fix.edits if isinstance(edit, AddNode)}
-        nodes = ["the new node" if name in new else name for name in fix.nodes]
-        there = words.alone and isinstance(first, NodeEdit) and nodes == [first.node]
-        yield Effect(
-            f"the pod then fits {'there' if there else best_names(nodes, fix.other_nodes)}"
-        )
+    elif where := _where(fix):
+        yield Effect(f"the pod then fits {where}")
 
 
 # Steps
@@ -275,7 +293,10 @@ def _follow_ups(fix: Fix, words: Wording, *, new: bool) -> Iterator[str]:
         target = step.target
         if step.code == RecreatePods.code and step.code not in fix.codes:
             stays = "may not be" if step.command and step.may_be_gone else "is not"
-            yield f"Then delete the pod, which {stays} replaced by itself."
+            if step.deleted_pods[1:]:
+                yield f"Then delete the {len(step.deleted_pods)} waiting pods, so that they get it."
+            else:
+                yield f"Then delete the pod, which {stays} replaced by itself."
         if target is not None and step.command and target.kind in _RECREATED and not new:
             is_cron = pod_owner_kind(target.kind).runs_on_schedule
             yield _NEXT_RUN if is_cron else f"This recreates {_RECREATED[target.kind]}."

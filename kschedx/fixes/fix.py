@@ -13,16 +13,17 @@ from kschedx.api.words import agree, as_sentence, join_names
 from kschedx.api.workloads.job import CronJob
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.operators import find_object
-from kschedx.cluster.ownership import template_owner
+from kschedx.cluster.ownership import pods_of, template_owner
 from kschedx.cluster.statements import StatementKind
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import IF_FOUND
 from kschedx.fixes.diffs import Diff
-from kschedx.fixes.edits.added_nodes import AddedNodes
+from kschedx.fixes.edits.added_nodes import AddedNodes, is_new_node
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, PodEdit, Step
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.prices import Dip
+from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.unknown_fields import has_placeholder
 
 _HELD: Final = "Do the steps that have no command first. Only then run this:"
@@ -84,6 +85,10 @@ class Fix(Record):
     """The reason not to make the fix; empty if it does no harm."""
     steps: tuple[Step, ...] = ()
     """The steps that make the edits, in order; empty if the fix does harm."""
+    outcome: Outcome | None = None
+    """How far the whole workload gets with the fix; null if that was not simulated."""
+    notes: Hidden[tuple[str, ...]] = ()
+    """Further sentences for the user. They promise nothing."""
     replayed: bool = True
     """Whether a simulation showed that the fix works.
 
@@ -128,6 +133,22 @@ class Fix(Record):
         fix = cls((step,), "not replayed", complete=False, replayed=False, approach=step.approach)
         targeted = step.targeted or step.approach <= Approach.CORRECT
         return replace(fix, steps=(step.instructions,), targeted=targeted)
+
+    def with_outcome(self, outcome: Outcome | None) -> Self:
+        """Return the fix with its outcome, and the fields that are derived from that."""
+        if outcome is None:
+            return replace(self, complete=False, result=self.result or "not checked")
+        is_counted = outcome.waiting > 1 and not outcome.not_checked
+        return replace(
+            self,
+            outcome=outcome,
+            result=self.result or _result(outcome, self.nodes),
+            evicts=outcome.victims,
+            waiting_count=outcome.waiting if is_counted else None,
+            placed_count=outcome.placed if is_counted else None,
+            other_placed_count=len(outcome.others_placed),
+            complete=outcome.reaches_goal,
+        )
 
     def with_harm(self, harm_in: Callable[[str], str], namespace: str) -> Self:
         """Return the fix with its harm, if any. `harm_in` takes the namespace that names omit."""
@@ -205,6 +226,27 @@ class Fix(Record):
         now = replace(self, steps=self.steps[:manual]).commands
         later = "\n".join(self.commands[len(now) :]).splitlines()
         return (*now, *(f"# {line}" for line in (_HELD, *later))) if later else now
+
+
+def _result(outcome: Outcome, nodes: Sequence[str]) -> str:
+    """Return the outcome for programs that read `Fix.result`."""
+    if outcome.not_checked:
+        return f"not checked: {outcome.not_checked}"
+    if not nodes and outcome.replaces_pods:
+        return (
+            f"{outcome.ready} of {outcome.wanted} new pods get ready"
+            if outcome.stop
+            else ("the rollout completes")
+        )
+    names = dict.fromkeys("the new node" if is_new_node(n) else n for n in nodes or outcome.nodes)
+    result = f"fits {join_names(list(names), 'or')}" if names else "no node found"
+    if outcome.waiting <= 1:
+        return result if outcome.waiting or names else "no pod waits"
+    every = agree(outcome.waiting - 1, "both", f"all {outcome.waiting}")
+    count = (
+        every if outcome.placed == outcome.waiting else f"{outcome.placed} of the {outcome.waiting}"
+    )
+    return f"{result} ({count} waiting pods of {outcome.workload.kind} {outcome.workload.name})"
 
 
 class MoveOutcome(enum.StrEnum):
@@ -300,19 +342,30 @@ def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, 
             if target and isinstance(item := find_object(target, cluster.snapshot), CronJob):
                 cluster = cluster.with_objects([apply_patch(item, made[-1].patch)])
             pod = edit.apply_to_pod(pod)
-    workload = template_owner(waiting, cluster.snapshot)
     patched = any(
         isinstance(edit, PodEdit) and step.command and step.patch
         for edit, step in zip(edits, made, strict=True)
     )
-    real = cluster.snapshot.get(Pod, waiting.key)
-    is_stuck = waiting.key in cluster.waiting or (real is not None and real.pending)
-    if patched and is_stuck and workload and not workload.replaces_waiting_pods:
-        step = RecreatePods((waiting.key,)).step(waiting, cluster)
+    workload = template_owner(waiting, cluster.snapshot)
+    if patched and workload and (stuck := pods_to_recreate(edits, waiting, cluster)):
+        step = RecreatePods(stuck).step(waiting, cluster)
         if workload.replaces_pods and not workload.creates_pods_in_order:
             step = replace(step, command=f"{step.command} {IF_FOUND}", may_be_gone=True)
         made.append(step)
     return tuple(made)
+
+
+def pods_to_recreate(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[str, ...]:
+    """Return the stuck pods that their controller does not replace when edits change it."""
+    workload = template_owner(pod, cluster.snapshot)
+    changes = any(isinstance(edit, PodEdit) for edit in edits)
+    if not changes or workload is None or workload.replaces_waiting_pods:
+        return ()
+    real = cluster.snapshot.get(Pod, pod.key)
+    if pod.key not in cluster.waiting and not (real is not None and real.pending):
+        return ()
+    others = (each.key for each in pods_of(cluster.snapshot, workload))
+    return tuple(sorted({pod.key, *filter(cluster.waiting.__contains__, others)}))
 
 
 def for_manifests(fix: Fix) -> Fix:

@@ -1,6 +1,7 @@
 """The side effects of a fix: a rollout, fewer Ready pods, downtime and evictions."""
 
 from collections.abc import Iterator, Sequence
+from typing import Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.published import Hidden
@@ -12,6 +13,7 @@ from kschedx.cluster.restart_groups import stopped_with
 from kschedx.fixes.edits.edit import Edit, Wording
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.priority import RaisePriority
+from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -25,6 +27,15 @@ class Dip(Record):
     lowest: int
     has_more: Hidden[bool] = False
     """Whether the workload wants more pods than those that are Ready."""
+
+    @classmethod
+    def of(cls, outcome: Outcome, words: Wording) -> Self | None:
+        """Return the drop in an outcome, unless it also happens without the fix."""
+        before, lowest, without = outcome.ready_before, outcome.lowest_ready, words.baseline
+        if lowest >= min(before, outcome.wanted, without.lowest_ready if without else before):
+            return None
+        name = words.name(f"{outcome.workload.namespace}/{outcome.workload.name}")
+        return cls(name, before, lowest, has_more=not lowest and outcome.wanted > before)
 
     @property
     def clause(self) -> str:
@@ -68,10 +79,9 @@ def eviction_sentences(edits: Sequence[Edit], keys: Sequence[str], words: Wordin
     """Yield sentences on the pods that a fix evicts, and say which would not be recreated."""
     preempts = any(isinstance(edit, RaisePriority) for edit in edits)
     if keys:
-        later = ", and later any pod of lower priority" if preempts else ""
-        yield f"It then evicts {words.pods(keys)}{later}."
-    elif preempts:
-        yield "It may later evict any pod of lower priority."
+        yield f"It then evicts {words.pods(keys)}."
+    if preempts:
+        yield "From then on, its pods may evict any pod of lower priority."
     if clause := group_clause(keys, words.cluster.snapshot, words.namespace):
         yield f"That {clause}."
     pods = filter(None, (words.cluster.snapshot.get(Pod, key) for key in keys))

@@ -15,6 +15,7 @@ from kschedx.cluster.mutations.new_pod import replacement_of
 from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import ObjectName
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.fixes.fix import Fix
 from kschedx.gate.additions import gets_other_additions
 from kschedx.gate.applied import Applied
@@ -22,7 +23,6 @@ from kschedx.gate.findings import Finding, Suspect
 from kschedx.gate.rollouts import Simulate, first_full_fix, is_certain_to_roll, stuck_fields
 from kschedx.gate.suspects import STRATEGY
 from kschedx.gate.targets import CHANGED, SAME, CheckTarget, strategy_of
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.autoscaler import scale_up, why_scale_up_is_unknown
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS

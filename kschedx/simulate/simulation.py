@@ -85,14 +85,20 @@ class Simulation:
         self.operators: Callable[[], bool] = lambda: False
         """Lets operators react once all other controllers are idle; returns whether any did."""
 
-    def start(self) -> None:
-        """Initialize the scheduling queue and the kubelets with their state in the snapshot."""
+    def start(self, is_late: Callable[[PodView], bool] | None = None) -> None:
+        """Initialize the scheduling queue and the kubelets with their state in the snapshot.
+
+        `is_late` says which of the pending pods come after the others of their priority.
+        """
         world = self.world
         waiting = sorted(
             world.cluster.waiting.values(),
             key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
         )
-        for view in self._choose_queue_order(waiting):
+        waiting = self._choose_queue_order(waiting)
+        if is_late is not None:
+            waiting.sort(key=lambda view: (-view.priority, is_late(view)))
+        for view in waiting:
             world.enqueue(world.store.pods[view.key])
         for live in world.initial.starting_or_stopping:
             self._resume(live)

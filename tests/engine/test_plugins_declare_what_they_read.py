@@ -11,11 +11,11 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.release import Release
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.plugin import FilterPlugin, Prepared
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.kube import profile
 from tests.simulate.clusters import cluster, node, options, pod, stateful_set, workload

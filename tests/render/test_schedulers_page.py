@@ -10,8 +10,8 @@ from kschedx.answers.setup import set_up
 from kschedx.api.release import NEWEST
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.cluster.clock import format_time
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.engine.queue import Seconds
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.policies import Hold, Reserve
 from kschedx.scenarios.rollout.report import RolloutRun

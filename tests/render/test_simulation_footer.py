@@ -6,10 +6,8 @@ import pytest
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.record import replace
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.scenarios.rollout.change import (
-    with_restart_annotation,
-)
 from kschedx.scenarios.rollout.report import RolloutOutcome, Search
 from kschedx.simulate.controllers.facts import Basis
 from tests.simulate.clusters import (

@@ -13,13 +13,13 @@ from kschedx.answers.upgrade_target import find_workload
 from kschedx.api.release import parse_release
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.scenarios.drain.kubectl import DrainOptions
 from kschedx.scenarios.drain.maintenance import (
     Maintenance,
     Replacement,
     SimulatedMaintenance,
 )
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.scenarios.rollout.policies import Hold, Reserve
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.orders import Choices

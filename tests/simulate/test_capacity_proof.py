@@ -3,8 +3,8 @@
 from hypothesis import assume, given
 
 from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.scenarios.rollout.new_pods import extra_pods
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from kschedx.api.record import replace
 from kschedx.cluster.ownership import Owner
 from kschedx.scenarios.rollout.description import displaced_pods
-from kschedx.scenarios.stopped_rollout import CertainEnd
+from kschedx.simulate.course import CertainEnd
 from kschedx.simulate.rollout import Rollout, SimulatedRollout
 from tests.builders import control_plane
 from tests.simulate.clusters import (

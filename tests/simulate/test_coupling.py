@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.release import Release
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.engine.scheduler import Decisions
 from kschedx.scenarios.rollout.capacity_proof import CapacityProof
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler

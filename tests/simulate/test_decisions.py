@@ -10,11 +10,11 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release, parse_release
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Preemption
 from kschedx.engine.decision import Decision, node_counts_by_cause, rejecting_plugins
 from kschedx.engine.scheduler import Decisions, Scheduler
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.schedulers.kube.queue import SchedulingQueue
 from kschedx.simulate.control_plane import ControlPlane

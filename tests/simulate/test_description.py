@@ -1,11 +1,8 @@
 """The description of a simulated rollout: evictions, duration, and who holds the room."""
 
 from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.scenarios.rollout.change import (
-    with_replicas,
-    with_requests,
-    with_restart_annotation,
-)
+from kschedx.cluster.revisions import with_restart_annotation
+from kschedx.scenarios.rollout.change import with_replicas, with_requests
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from tests.simulate.clusters import (

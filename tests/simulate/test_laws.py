@@ -10,8 +10,8 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.render.json import render_json
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot

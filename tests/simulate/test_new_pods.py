@@ -10,8 +10,9 @@ from hypothesis import strategies as st
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.pod import Pod
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.scenarios.rollout.change import with_requests, with_restart_annotation
+from kschedx.scenarios.rollout.change import with_requests
 from kschedx.scenarios.rollout.new_pods import MAX_SIMULATED_CASES, extra_pods
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.orders import Choices

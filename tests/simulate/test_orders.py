@@ -4,8 +4,8 @@ from typing import Any
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api import work
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.orders import Choices, explore
 from kschedx.snapshot.snapshot import Snapshot

@@ -7,11 +7,8 @@ import pytest
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.cluster.clock import Timing
-from kschedx.scenarios.rollout.change import (
-    with_replicas,
-    with_requests,
-    with_restart_annotation,
-)
+from kschedx.cluster.revisions import with_restart_annotation
+from kschedx.scenarios.rollout.change import with_replicas, with_requests
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.policies import Hold, Reserve
 from kschedx.scenarios.rollout.report import RolloutOutcome

@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from kschedx.scenarios.rollout.change import with_replicas, with_restart_annotation
+from kschedx.cluster.revisions import with_restart_annotation
+from kschedx.scenarios.rollout.change import with_replicas
 from kschedx.scenarios.rollout.description import describe
 from kschedx.simulate.controllers.controller import MissedDeadline
 from kschedx.simulate.rollout import SimulatedRollout

@@ -5,6 +5,7 @@ import pytest
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.placement import HonorTaints
 from kschedx.fixes.edits.priority import RaisePriority
@@ -14,7 +15,7 @@ from kschedx.fixes.harm import harm, rollout_harm
 from kschedx.render.text.page import Style
 from kschedx.render.text.upgrade import render_upgrade
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.scenarios.rollout.change import with_requests, with_restart_annotation
+from kschedx.scenarios.rollout.change import with_requests
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     choice,

@@ -4,8 +4,8 @@ from typing import Any
 
 from kschedx.answers.setup import Setup, set_up
 from kschedx.answers.upgrade import simulate_upgrade
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.schedulers.volcano.configuration import parse_text
 from kschedx.schedulers.volcano.scheduler import VolcanoScheduler

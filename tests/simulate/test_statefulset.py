@@ -6,7 +6,8 @@ import pytest
 
 from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet, StatefulSetOrdinals
-from kschedx.scenarios.rollout.change import with_replicas, with_restart_annotation
+from kschedx.cluster.revisions import with_restart_annotation
+from kschedx.scenarios.rollout.change import with_replicas
 from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, cluster, node, places, pod, rolled, stateful_set, workload

@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.statefulset import StatefulSet
-from kschedx.scenarios.rollout.change import with_restart_annotation
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import Raw, cluster, node, pod, rolled, stateful_set, workload

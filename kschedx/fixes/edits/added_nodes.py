@@ -36,7 +36,13 @@ from kschedx.fixes.edits.placement import is_hard
 
 NEW_DOMAIN: Final = "another-than-"
 """The prefix of a made-up label value for a new zone or other domain: "another-than-zone-a"."""
+_NEW: Final = "new-like"
 _ROUND_AMOUNTS: Final = {CPU: 1000, MEMORY: 1 << 30, EPHEMERAL_STORAGE: 1 << 30}
+
+
+def is_new_node(name: str) -> bool:
+    """Return whether the name is one that kschedx has invented for a node that a fix adds."""
+    return name.startswith(_NEW)
 
 
 class AddedNodes(Record):
@@ -123,7 +129,7 @@ class AddNode(Edit):
     @property
     def name(self) -> str:
         """The name of the first new node."""
-        return "-".join(filter(None, ("new-like", self.like, dict(self.labels).get(ZONE))))
+        return "-".join(filter(None, (_NEW, self.like, dict(self.labels).get(ZONE))))
 
     @property
     def names(self) -> list[str]:

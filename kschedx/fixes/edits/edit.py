@@ -22,6 +22,7 @@ from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import ResourcePatch, patch_command
 from kschedx.fixes.recreation import recreatable, recreate_command, written_spec
+from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -35,8 +36,6 @@ class Wording(Record, dict=True):
     """The namespace to omit from object names; empty to always show the namespace."""
     source: Operated | str = ""
     """What defines the pod's spec, such as "Deployment web"; empty if an operator has made it."""
-    alone: bool = True
-    """Whether the edit being described gets the pod a node by itself, without other edits."""
     new: bool = False
     """Whether the pod is yet to be made from a new template, so that nothing needs a restart."""
     several_sets: bool = False
@@ -45,6 +44,8 @@ class Wording(Record, dict=True):
     """Whether the fix corrects a change that the operator's resource does not have yet."""
     unit: Callable[[str], Unit] | None = None
     """The function that gives the unit in which the rest of the answer has a resource."""
+    baseline: Outcome | None = None
+    """What happens without the fix; None if that was not simulated."""
 
     @cached_property
     def home(self) -> Home:

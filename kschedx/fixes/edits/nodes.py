@@ -44,7 +44,6 @@ class Uncordon(NodeEdit):
 
     code: ClassVar[str] = "uncordon"
     cost: ClassVar[Cost] = Cost.REPAIRED
-    tells_effect: ClassVar[bool] = True
     fixed_caveats: ClassVar[tuple[str, ...]] = ()
 
     @property
@@ -53,11 +52,8 @@ class Uncordon(NodeEdit):
 
     def describe(self, words: Wording) -> str:
         if is_dedicated_control_plane(self.node, words.cluster):
-            fits = ". The pod then fits there" if words.alone else ""
-            return f"uncordon {self.node}, if the control plane may run workloads{fits}"
-        if not words.alone:
-            return f"uncordon {self.node}, if it can be used again"
-        return f"find out why {self.node} was cordoned. If it can be used again, the pod fits there"
+            return f"uncordon {self.node}, if the control plane may run workloads"
+        return f"find out why {self.node} was cordoned, and uncordon it if it can be used again"
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         nodes = few_names([each.node for each in (self, *others)])

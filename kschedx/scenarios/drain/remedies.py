@@ -17,6 +17,7 @@ from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import Owner, is_custom_workload
 from kschedx.cluster.references import ObjectIdentity
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.ecosystem.taints import NOT_READY
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.drains import (
@@ -54,7 +55,7 @@ from kschedx.scenarios.drain.maintenance import (
 )
 from kschedx.scenarios.drain.operators.operators import Managed
 from kschedx.scenarios.drain.risks import is_hopeless, without_budgets
-from kschedx.scenarios.rollout.change import with_replicas, with_restart_annotation
+from kschedx.scenarios.rollout.change import with_replicas
 from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
 from kschedx.simulate.controllers.persistent_volumes import bind_immediate_claims
 from kschedx.simulate.world import World

@@ -12,7 +12,7 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, REVISION_LABEL, Rollable, Scalable
 from kschedx.cluster.ownership import is_part_of_workload, pods_of
-from kschedx.cluster.revisions import revisions_of
+from kschedx.cluster.revisions import revisions_of, with_restart_annotation
 from kschedx.cluster.workload_progress import outdated
 from kschedx.snapshot.admission.apply import CHANGED_FIELDS
 from kschedx.snapshot.kinds import ROLLED_OUT
@@ -58,16 +58,6 @@ def is_under_way(item: Rollable, snapshot: Snapshot) -> bool:
     if item.uses_replica_sets:  # its count of updated pods is also low while it scales up
         return any(condition.reason in _UNFINISHED for condition in item.conditions)
     return item.is_rolling_out
-
-
-def with_restart_annotation(item: Rollable) -> Rollable:
-    """Return the workload with a template annotation that triggers a rollout and nothing else."""
-
-    def annotate(template: PodTemplate) -> PodTemplate:
-        annotations = {**template.metadata.annotations, RESTART_ANNOTATION: "true"}
-        return replace(template, metadata=replace(template.metadata, annotations=annotations))
-
-    return item.with_each_template(annotate)
 
 
 def _with_container(

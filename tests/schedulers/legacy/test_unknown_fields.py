@@ -11,10 +11,10 @@ from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.release import Release
+from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.gate.delivery import ManifestChange
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
-from kschedx.scenarios.rollout.change import with_restart_annotation
 from kschedx.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
 from tests.builders import node, pod, snapshot

@@ -1,0 +1,56 @@
+"""The outcomes of edits for a pod's whole workload, as the simulator computes them."""
+
+from kschedx.api.pod import Pod
+from kschedx.api.record import replace
+from kschedx.api.work import Allowance, SearchKind
+from kschedx.cluster.views import ClusterView
+from kschedx.fixes.edits.edit import Edits, apply_all
+from kschedx.fixes.edits.moves import MovePod
+from kschedx.fixes.fix import Fix, pods_to_recreate
+from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.course import Course
+from kschedx.simulate.end_state import pods_under, with_moves
+from kschedx.simulate.outcome import Outcome
+
+
+class Outcomes:
+    """Simulates courses of action in one cluster. Waiting is the course without an edit."""
+
+    def __init__(self, control_plane: ControlPlane, cluster: ClusterView) -> None:
+        self.control_plane = control_plane
+        self.cluster = cluster
+        self._known: dict[tuple[str, Edits], Outcome | None] = {}
+
+    def of(self, edits: Edits, pod: Pod) -> Outcome | None:
+        """Return how far the pod's workload gets with these edits; None at the work limit."""
+        if (key := (pod.key, edits)) not in self._known:
+            self._known[key] = None
+            with Allowance(SearchKind.ROLLOUT_OF_FIX):
+                course = self._course(edits, pod)
+                outcome = course.outcome(then_restart=bool(edits))
+                moved = [edit.pod for edit in edits if isinstance(edit, MovePod)]
+                self._known[key] = with_moves(outcome, moved, course.before)
+        return self._known[key]
+
+    def tested(self, fix: Fix, pod: Pod) -> Fix:
+        """Return the fix with its outcome."""
+        return fix.with_outcome(self.of(fix.edits, pod))
+
+    def _course(self, edits: Edits, pod: Pod) -> Course:
+        course = Course.of(self.control_plane, self.cluster.snapshot, pod)
+        changed, cluster = apply_all(edits, pod, self.cluster)
+        item = stored = course.item
+        for edit in edits:
+            item = item and edit.apply_to_workload(item)
+        if item and stored and item.template != stored.template:
+            cluster = cluster.without_objects(Pod, pods_to_recreate(edits, pod, self.cluster))
+        elif changed != pod:  # no controller makes the changed pods, so the user recreates them
+            pods = (live.pod for live in pods_under(course.owner, course.before.store))
+            own = (each for each in pods if each.key == pod.key or not each.spec.node_name)
+            new = (apply_all(edits, _unscheduled(each), self.cluster)[0] for each in own)
+            cluster = cluster.with_objects(list(new))
+        return replace(course, snapshot=cluster.snapshot, item=item)
+
+
+def _unscheduled(pod: Pod) -> Pod:
+    return replace(pod.as_replacement(), metadata=pod.metadata)

@@ -1,0 +1,205 @@
+"""The one function that words an Outcome. No other code says what an action achieves."""
+
+import enum
+from collections.abc import Iterator
+from typing import Final
+
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.words import (
+    agree,
+    as_sentence,
+    begin_sentence,
+    few_names,
+    format_count,
+    join_names,
+    noun_and_names,
+)
+from kschedx.fixes.edits.edit import Wording
+from kschedx.fixes.prices import Dip, group_clause
+from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome, Stop, StopCode
+
+_MAX_WORDS: Final = 25
+"""Maximum number of words in a sentence that joins an effect and its drawback."""
+
+
+class Action(enum.Enum):
+    """What the user does to get an outcome. The value is what the workload then completes."""
+
+    WAIT = "waiting"
+    FIX = "the rollout"
+    NEW_ROLLOUT = "this starts a rollout"
+    ROLLBACK = "the rollback"
+
+
+def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -> Iterator[str]:
+    """Yield sentences on what an action achieves, what it costs, and what stops afterwards.
+
+    `where` names the nodes that a single pod fits, such as "n1 or n2". It is left out if empty.
+    """
+    if outcome.not_checked:
+        yield f"Not checked: whether this helps all pods, as {outcome.not_checked}."
+    elif action is Action.WAIT:
+        yield from _waiting(outcome, words)
+    else:
+        yield from _with_dip(_effect(outcome, words, action, where), Dip.of(outcome, words))
+        yield from _rest(outcome, words)
+    yield from _evictions(outcome, words, action)
+    if outcome.next_rollout is not None:
+        yield f"The next rollout would stop: {_obstacle(outcome.next_rollout, 'its first pod')}."
+    if outcome.assumptions and outcome.replaces_pods:
+        yield f"This assumes that {join_names(outcome.assumptions)}."
+
+
+def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str:
+    """Return a clause such as "all 5 waiting pods then fit"."""
+    growth, stop = _growth(outcome, "then adds"), outcome.stop
+    start = action.value if action is Action.NEW_ROLLOUT else ""
+    then = "" if growth else " then"
+    if outcome.replaces_pods and not (stop and outcome.reaches_goal and outcome.waiting):
+        end = "completes"
+        if stop is not None:
+            count = f"{outcome.ready} of {outcome.wanted} new pods Ready"
+            end = f"is held: {stop.reason}" if stop.code is StopCode.HELD else f"stops with {count}"
+        if start and not growth:
+            return f"{start}, which {end}"
+        clause = f"{Action.FIX.value if start else action.value}{then} {end}"
+    elif outcome.placed < outcome.waiting:
+        fit = agree(outcome.placed, "fits", "fit")
+        clause = f"{_share(outcome)}{then} {fit}" if outcome.placed else "this alone is not enough"
+    elif others := len(outcome.others_placed):
+        more = agree(others, "one of another workload", f"{others} of other workloads")
+        every = _all(max(outcome.placed, 1) + others)
+        clause = f"{every} pods that wait for such a node{then} fit, including {more}"
+    elif outcome.waiting > 1:
+        clause = f"{_all(outcome.waiting)} waiting pods{then} fit"
+    elif not outcome.nodes:
+        clause = "no pod then waits"
+    elif words.baseline is not None and words.baseline.victims and not outcome.victims:
+        clause = f"the pod{then} fits without an eviction"
+    else:
+        clause = f"the pod then fits {where}" if where and not growth else ""
+    *first, last = filter(None, (start, growth, clause)) if start or growth else [clause]
+    return f"{', '.join(first)}, and {last}" if first else last
+
+
+def _all(count: int) -> str:
+    return agree(count - 1, "both", f"all {count}")
+
+
+def _share(outcome: Outcome) -> str:
+    low, high = outcome.placed, outcome.best.placed
+    count = f"{low} to {high}" if high > low else f"only {low}"
+    return f"{count} of the {outcome.waiting} waiting pods"
+
+
+def _growth(outcome: Outcome, verb: str) -> str:
+    """Return a clause such as "Karpenter adds 2 nodes"; empty if no autoscaler adds any."""
+    low, high = sorted(sum(p.count for p in end.added_nodes) for end in (outcome, outcome.best))
+    names = join_names(sorted({pool.autoscaler for pool in outcome.added_nodes}))
+    nodes = agree(high, "a node", f"{low} to {high} nodes" if low < high else f"{high} nodes")
+    return f"{names} {verb} {nodes}" if names else ""
+
+
+def _with_dip(effect: str, dip: Dip | None) -> Iterator[str]:
+    both = f"{effect}, but {dip.clause}" if effect and dip else ""
+    if both and len(both.split()) <= _MAX_WORDS:
+        yield as_sentence(both)
+        return
+    yield from [as_sentence(effect)] if effect else []
+    yield from [f"{'In addition,' if effect else 'As a result,'} {dip.clause}."] if dip else []
+
+
+def _rest(outcome: Outcome, words: Wording) -> Iterator[str]:
+    """Yield what stops the other pods, and whether that depends on chance."""
+    stop, rivals = outcome.stop, outcome.others_placed
+    if stop is None or outcome.reaches_goal:
+        return
+    if outcome.best.reaches_goal and rivals:
+        others = f" or {format_count(len(rivals) - 1, 'other')}" if rivals[1:] else ""
+        yield f"That is if Pending pod {words.name(rivals[0])}{others} takes the room first."
+    elif outcome.best.reaches_goal:
+        yield "In another order of events, all pods get a node."
+    elif stop.code is not StopCode.NO_NODE or outcome.replaces_pods or not outcome.placed:
+        is_named = stop.pod and words.pod.name.rpartition("-")[2].isdigit()
+        name = words.name(stop.pod) if is_named else "the next pod"
+        yield f"Then {_obstacle(stop, name)}."
+
+
+def _obstacle(stop: Stop, pod: str) -> str:
+    return {
+        StopCode.NO_NODE: f"{pod} fits no node",
+        StopCode.REFUSED: stop.reason,
+        StopCode.CANNOT_START: f"{pod} cannot start, as {stop.reason}",
+        StopCode.HELD: stop.reason,
+    }.get(stop.code, f"the controller waits for {pod} to be Ready")
+
+
+def _waiting(outcome: Outcome, words: Wording) -> Iterator[str]:
+    helper = "Preemption" if outcome.victims else "Waiting"
+    growth = _growth(outcome, "adds") if outcome.waiting > 1 else ""
+    if outcome.placed < outcome.waiting:
+        helps = f"helps {_share(outcome)}" if outcome.best.placed else "does not help"
+        yield f"{helper} {helps}{f': {growth}' if growth else ''}."
+    elif outcome.victims:
+        pods = f" for {_all(outcome.waiting)} waiting pods" if outcome.waiting > 1 else ""
+        is_due = words.pod.metadata.uid and not words.pod.status.nominated_node_name
+        yield f"Preemption can solve this{pods}{', and has not started yet' if is_due else ''}."
+    else:
+        pods = f" {_all(outcome.waiting)} waiting pods" if outcome.waiting > 1 else ""
+        yield f"Waiting should help{pods}{f': {growth}' if growth else ''}."
+    if outcome.placed == outcome.waiting:
+        yield from _rest(outcome, words)
+
+
+def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str]:
+    """Yield who is preempted, which budgets that breaks, and who does not come back."""
+    lost, snapshot = outcome.preempted, words.cluster.snapshot
+    if not lost:
+        return
+    victims = few_names([_victims(each, words) for each in lost])
+    if len(lost) > 1 and len(outcome.victims) > len(lost):
+        victims = f"{len(outcome.victims)} pods: {victims}"
+    if action is Action.WAIT:
+        priorities = {each.priority for each in lost}
+        priority = f"priority {max(priorities)}{' or lower' if len(priorities) > 1 else ''}"
+        nodes = few_names(sorted({node for each in lost for node in each.nodes}))
+        yield f"The scheduler would evict {victims} ({priority}) from {nodes}."
+    else:
+        yield f"It then evicts {victims}."
+    if outcome.best.victims and outcome.best.preempted != lost:
+        yield f"It may choose {few_names([_victims(e, words) for e in outcome.best.preempted])}."
+    if broken := [words.name(key) for key in outcome.broken_budgets]:
+        yield f"That breaks disruption {noun_and_names('budget', broken)}."
+    elif not snapshot.read(PodDisruptionBudget):
+        yield "That was not checked against disruption budgets."
+    elif action is Action.WAIT and not outcome.not_checked:
+        yield "That breaks no disruption budget."
+    if clause := group_clause(outcome.victims, snapshot, words.namespace):
+        yield f"That {clause}."
+    yield from _replacements(outcome, words)
+
+
+def _replacements(outcome: Outcome, words: Wording) -> Iterator[str]:
+    lost = outcome.preempted
+    bare = [key for each in lost if each.workload.kind == BARE_POD for key in each.pods]
+    if bare:
+        has = agree(len(bare), "has", "have")
+        yield f"{words.names(bare)} {has} no controller and would not come back."
+    count, pending = len(outcome.victims) - len(bare), outcome.left_pending - len(bare)
+    if pending:
+        some = agree(count, "the evicted pod", f"{pending} of them")
+        some = "they" if pending == count > 1 and not bare else some
+        yield begin_sentence(f"{some} then {agree(pending, 'fits', 'fit')} no node")
+    elif count and all(each.returning is not None for each in lost) and not bare:
+        yield f"The evicted {agree(count, 'pod gets another node', 'pods get other nodes')}."
+
+
+def _victims(lost: Evictions, words: Wording) -> str:
+    """Return words such as "pod low", or "all 6 pods of Deployment scorer"."""
+    if len(lost.pods) == 1 and (named := words.pods(lost.pods)) == words.name(lost.pods[0]):
+        return f"pod {named}"
+    count = agree(len(lost.pods), "a pod", f"{len(lost.pods)} pods")
+    if len(lost.pods) == lost.of:
+        count = agree(lost.of, "the only pod", f"{_all(lost.of)} pods")
+    name = words.name(f"{lost.workload.namespace}/{lost.workload.name}")
+    return f"{count} of {lost.workload.kind} {name}"

@@ -1,0 +1,145 @@
+"""Course: a course of action for one workload, which is simulated until nothing changes."""
+
+from collections.abc import Callable, Iterator
+from functools import partial
+from typing import Final, Self
+
+from kschedx.api.pod import Pod
+from kschedx.api.policy import ResourceQuota
+from kschedx.api.record import Record, replace
+from kschedx.api.work import stop_if_out_of_work
+from kschedx.api.workloads.workload import Rollable
+from kschedx.cluster.clock import Timing
+from kschedx.cluster.ownership import Owner, rollable_owner
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.revisions import with_restart_annotation
+from kschedx.simulate.autoscaler import mark_unknown_scale_ups
+from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.controllers.kinds import controller_of, why_not_simulated
+from kschedx.simulate.end_state import pods_under, read_outcome
+from kschedx.simulate.initial_state import InitialState
+from kschedx.simulate.orders import Choices
+from kschedx.simulate.outcome import BARE_POD, Outcome, Stop, StopCode
+from kschedx.simulate.simulation import Simulation
+from kschedx.simulate.world import World
+from kschedx.snapshot.snapshot import Snapshot
+
+
+class Course(Record):
+    """A cluster after some edits, and the workload that they are for."""
+
+    control_plane: ControlPlane
+    before: InitialState
+    """The cluster without the edits."""
+    snapshot: Snapshot
+    owner: Owner
+    item: Rollable | None = None
+    """The workload as it is applied; None if no controller acts for the pods of `owner`."""
+
+    @classmethod
+    def of(cls, control_plane: ControlPlane, snapshot: Snapshot, pod: Pod) -> Self:
+        """Return the course in which the pod's workload only waits."""
+        before, item = control_plane.initial_state(snapshot), rollable_owner(pod, snapshot)
+        if item is not None and not (why_not_simulated(item) or snapshot.unknown):
+            return cls(control_plane, before, snapshot, Owner.of(item), item)
+        owner = before.store.pods[pod.key].owner or Owner(BARE_POD, pod.namespace, pod.name)
+        top = before.store.top_owner(owner)
+        is_operated = top != owner and before.store.workloads[top].members
+        return cls(control_plane, before, snapshot, top if is_operated else owner)
+
+    def outcome(self, *, then_restart: bool = False) -> Outcome:
+        """Simulate the least favourable order of events, and others if they can differ."""
+        choices = Choices()
+        simulation, first = self._run(self.control_plane.without_ties, choices)
+        others = list(self._other_outcomes(first, choices))
+        outcome = Outcome.worst_of([first, *others])
+        if then_restart and outcome.stop is None and outcome.reaches_goal:
+            return replace(outcome, next_rollout=self._restart(simulation))
+        return outcome
+
+    def _other_outcomes(self, first: Outcome, choices: Choices) -> Iterator[Outcome]:
+        for other in choices.with_other_winners():
+            yield self._run(self.control_plane.without_ties, other)[1]
+        if first.victims or not first.reaches_goal:
+            yield self._run(self.control_plane, Choices(last=True))[1]
+
+    def _run(self, plane: ControlPlane, choices: Choices) -> tuple[Simulation, Outcome]:
+        world = World(plane, self.snapshot, Timing(), choices=choices)
+        stored = world.store.workloads.get(self.owner)
+        if self.item is None and stored is not None and not stored.members:
+            del world.store.workloads[self.owner]  # its pods stay as they are
+        world.watched.add(self.owner)
+        own = {live.key for live in pods_under(self.owner, world.store)}
+
+        def is_late(pod: PodView) -> bool:
+            return (pod.key in own) != choices.last
+
+        simulation, end = Simulation(world), CertainEnd(self.owner)
+        simulation.start(is_late)
+        simulation.apply_workloads([self.item] if self.item else [])
+        simulation.run(partial(end.check, world))
+        if not end.reached:
+            mark_unknown_scale_ups(world, pods_under(self.owner, world.store))
+        outcome = read_outcome(world, self.owner, self.before)
+        if end.reached:
+            outcome = replace(outcome, ready=outcome.wanted, placed=outcome.waiting, stop=None)
+        return simulation, outcome
+
+    def _restart(self, simulation: Simulation) -> Stop | None:
+        """Restart the workload once all is done, and return what stops its first new pod."""
+        world, item = simulation.world, self.item
+        if item is None or not item.replaces_pods or not world.is_idle:
+            return None
+        simulation.apply_workloads([with_restart_annotation(item)])
+        simulation.run(_first_pod_is_ready(world, self.owner))
+        mark_unknown_scale_ups(world, pods_under(self.owner, world.store))
+        after = read_outcome(world, self.owner)
+        is_stuck = after.stop is not None and after.stop.code in _LACKS
+        return after.stop if is_stuck and not (after.ready or after.not_checked) else None
+
+
+_LACKS: Final = (StopCode.NO_NODE, StopCode.REFUSED, StopCode.CANNOT_START)
+
+
+def _first_pod_is_ready(world: World, owner: Owner) -> Callable[[], bool]:
+    seen = len(world.events)
+
+    def check() -> bool:
+        stop_if_out_of_work()
+        return any(e.code == "ready" and e.workload == owner for e in world.events[seen:])
+
+    return check
+
+
+class CertainEnd:
+    """Watches a rollout for the moment from which it can only complete, and moves no other pod.
+
+    That moment has come if nothing else happens in the cluster, no pod waits for the room that the
+    rollout frees, and the controller is sure of its own pods.
+    """
+
+    def __init__(self, owner: Owner) -> None:
+        self._owner = owner
+        self._steps = 0
+        self.reached = False
+
+    def check(self, world: World) -> bool:
+        """Return whether that moment has come. Call it whenever the controllers are idle."""
+        stop_if_out_of_work()
+        self._steps += 1
+        # The proof looks at every node, so it is tried at ever longer intervals.
+        if self._steps.bit_count() == 1 and self._is_undisturbed(world):
+            self.reached = controller_of(world, self._owner).is_sure_to_complete()
+        return self.reached
+
+    def _is_undisturbed(self, world: World) -> bool:
+        """Return whether only this workload has anything planned, and no pod waits."""
+        owned = world.store.owned.get(self._owner, ())
+        quotas = world.snapshot.all(ResourceQuota).values()
+        return (
+            self._owner in world.store.workloads
+            and not world.not_checked
+            and not world.cluster.waiting
+            and all(each == self._owner or each in owned for each in world.event_queue.subjects)
+            and not any(quota.namespace == self._owner.namespace for quota in quotas)
+        )

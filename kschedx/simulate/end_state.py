@@ -1,0 +1,265 @@
+"""Reads the Outcome of one workload from the state in which a simulation has ended."""
+
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.record import Record, cached_property, replace
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.names import workload_kind_and_name
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.ownership import Owner
+from kschedx.cluster.pools import pool_label
+from kschedx.cluster.quotas import QuotaRefusal
+from kschedx.cluster.references import ObjectName
+from kschedx.ecosystem.karpenter import NODE_POOL
+from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
+from kschedx.simulate.controllers.controller import Controller
+from kschedx.simulate.controllers.kinds import controller_of
+from kschedx.simulate.events import SimulationEvent
+from kschedx.simulate.initial_state import InitialState
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome, PoolGrowth, Stop, StopCode
+from kschedx.simulate.scheduling import why_pending
+from kschedx.simulate.store import ObjectStore
+from kschedx.simulate.world import World
+
+
+def read_outcome(world: World, owner: Owner, before: InitialState | None = None) -> Outcome:
+    """Return how far a workload has got. `before` is the cluster without the tested edits."""
+    return _EndState(world, owner, before or world.initial).outcome()
+
+
+def pods_under(owner: Owner, store: ObjectStore) -> list[LivePod]:
+    """Return the active pods of a workload, which may be a pod without a controller."""
+    bare = store.pods.get(f"{owner.namespace}/{owner.name}") if owner.kind == BARE_POD else None
+    return [live for live in ([bare] if bare else store.pods_of_workload(owner)) if live.active]
+
+
+class _EndState(Record, dict=True):
+    world: World
+    owner: Owner
+    before: InitialState
+
+    def outcome(self) -> Outcome:
+        first = pods_under(self.owner, self.before.store)
+        with_node = [live for live in first if live.node]
+        waiting = max(len(first), self._wanted) - len(with_node)
+        lacking = max(len(self._pods), self._wanted) - sum(bool(live.node) for live in self._pods)
+        # A pod that a lower number of replicas removes gets no node, and lacks none.
+        waiting -= min(waiting, max(0, self._wanted_before - self._wanted))
+        return Outcome(
+            ObjectName(*self.owner),
+            self._wanted,
+            ready=sum(live.ready for live in self._new),
+            ready_before=sum(live.ready for live in first),
+            lowest_ready=self._lowest_ready(),
+            waiting=waiting,
+            placed=max(0, waiting - lacking),
+            replaces_pods=len(self._updated(with_node)) < len(with_node),
+            stop=self._stop(),
+            added_nodes=tuple(self._added_nodes()),
+            evictions=tuple(self._evictions()),
+            broken_budgets=self._broken_budgets(),
+            others_placed=tuple(self._others_placed()),
+            assumptions=tuple(self._controller.update_assumptions()) if self._controller else (),
+            not_checked=self._why_not_checked(),
+            nodes=tuple(dict.fromkeys(e.node for e in self._own_events if e.code == "bound")),
+        )
+
+    # The workload
+
+    @cached_property
+    def _controller(self) -> Controller[Workload] | None:
+        is_stored = self.owner in self.world.store.workloads
+        return controller_of(self.world, self.owner) if is_stored else None
+
+    @cached_property
+    def _wanted(self) -> int:
+        if self._controller is None:
+            return len(pods_under(self.owner, self.before.store))
+        return self._controller.desired_pods()
+
+    @property
+    def _wanted_before(self) -> int:
+        old, new = (each.store.workloads.get(self.owner) for each in (self.before, self.world))
+        return self._wanted + (old.replicas - new.replicas if old and new else 0)
+
+    @cached_property
+    def _pods(self) -> list[LivePod]:
+        return pods_under(self.owner, self.world.store)
+
+    @cached_property
+    def _new(self) -> Sequence[LivePod]:
+        return self._updated(self._pods)
+
+    def _updated(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
+        return self._controller.updated_pods(pods) if self._controller else pods
+
+    def _owns(self, event: SimulationEvent) -> bool:
+        return (event.workload or Owner(BARE_POD, *event.pod.key.split("/"))) == self.owner
+
+    @cached_property
+    def _own_events(self) -> list[SimulationEvent]:
+        return list(filter(self._owns, self.world.events))
+
+    def _lowest_ready(self) -> int:
+        first = pods_under(self.owner, self.world.initial.store)
+        ready = {(live.key, live.uid) for live in first if live.ready}
+        lowest = len(ready)
+        for event in self._own_events:
+            if event.code == "ready":
+                ready.add((event.pod.key, event.pod.uid))
+            elif event.code in ("deleted", "gone", "refused") or (
+                event.code == "updated-in-place" and not event.pod.ready
+            ):
+                ready.discard((event.pod.key, event.pod.uid))
+                lowest = min(lowest, len(ready))
+        return lowest
+
+    def _stop(self) -> Stop | None:
+        world, pods = self.world, self._pods
+        if sum(live.ready for live in self._new) == self._wanted == len(pods):
+            return None
+        if pending := next((live for live in pods if not live.node), None):
+            return Stop(StopCode.NO_NODE, pending.key, why_pending(world, pending))
+        refusal = world.refusal_of(self.owner)
+        if refusal and (isinstance(refusal, QuotaRefusal) or len(self._new) < self._wanted):
+            return Stop(StopCode.REFUSED, reason=refusal.message)
+        unready = [live for live in pods if not live.ready]
+        for live in unready:
+            if obstacle := self._why_not_started(live):
+                return Stop(StopCode.CANNOT_START, live.key, obstacle)
+        if unready and len(self._new) == self._wanted:
+            return Stop(StopCode.NOT_READY, unready[0].key)
+        old = [live for live in pods if live not in self._new]
+        healthy = not unready and len(pods) == self._wanted
+        held = self._controller.held_by(old, healthy=healthy) if self._controller else ""
+        if held:
+            return Stop(StopCode.HELD, reason=held)
+        return Stop(StopCode.STALLED, unready[0].key if unready else "")
+
+    def _why_not_started(self, live: LivePod) -> str:
+        if obstacle := self.world.cannot_start.get(live.uid):
+            return obstacle[1]
+        volumes = self.world.attachments.elsewhere(live.pod, self.world.snapshot)
+        return volumes[0].sentence(live.pod.namespace) if volumes else ""
+
+    def _why_not_checked(self) -> str:
+        world = self.world
+        if not world.settled:
+            return "the same events repeat without an end"
+        if world.count_unsimulated_pods(self.owner) and all(live.node for live in self._pods):
+            return f"only {len(self._pods)} of its {self._wanted} pods were simulated"
+        family = map(str, world.store.with_replica_sets(self.owner))
+        subjects = *(live.key for live in self._pods), *family
+        return next(filter(None, map(world.not_checked.get, subjects)), "")
+
+    # Other workloads
+
+    @cached_property
+    def _preemptions(self) -> list[SimulationEvent]:
+        """Those by the workload's pods, and in turn by the replacements of their victims."""
+        found, losers = list[SimulationEvent](), set[Owner | None]()
+        for event in self.world.events:
+            follows = event.pod.owner in losers and not self.world.initial.has(event.pod)
+            if event.code == "preempts" and (self._owns(event) or follows):
+                found.append(event)
+                victims = filter(None, map(self.before.store.pods.get, event.facts["victims"]))
+                losers.update(victim.owner for victim in victims)
+        return found
+
+    @cached_property
+    def _victims(self) -> list[LivePod]:
+        """The preempted pods that ran before. One that has just got its node loses nothing."""
+        keys = dict.fromkeys(key for event in self._preemptions for key in event.facts["victims"])
+        pods = filter(None, map(self.before.store.pods.get, keys))
+        return [live for live in pods if live.node and live.active]
+
+    def _evictions(self) -> Iterator[Evictions]:
+        for owner, lost in _by_workload(self._victims, self.before).items():
+            lacks = max(0, lost.of - _count_with_node(owner, self.world.store))
+            is_known = owner.kind == BARE_POD or self.world.simulates(owner)
+            yield replace(lost, returning=max(0, len(lost.pods) - lacks) if is_known else None)
+
+    def _broken_budgets(self) -> tuple[str, ...]:
+        """Return the budgets that lack too many pods at some time.
+
+        Each preemption on its own may be within a budget, whose status follows only later.
+        """
+        broken = {key for event in self._preemptions for key in event.facts["budgets"]}
+        victims = {(live.key, live.uid) for live in self._victims if live.ready}
+        budgets, down = self.world.initial.snapshot.all(PodDisruptionBudget), Counter[str]()
+        for event in self.world.events if victims else ():
+            if event.code == "deleted" and (event.pod.key, event.pod.uid) in victims:
+                for key in self.world.initial.budgets.of(event.pod.pod):
+                    down[key] += 1
+                    if down[key] > budgets[key].status.disruptions_allowed:
+                        broken.add(key)
+            elif event.code == "ready":
+                down.subtract(self.world.initial.budgets.of(event.pod.pod))
+        return tuple(sorted(broken))
+
+    def _added_nodes(self) -> Iterator[PoolGrowth]:
+        owners = {live.owner for live in self._victims} - {None}
+        bound = (event for event in self.world.events if event.code == "bound")
+        used = {e.node for e in bound if self._owns(e) or e.pod.owner in owners}
+        nodes = (self.world.cluster.nodes[name].node for name in used & self.world.new_nodes)
+        counts = Counter(
+            (pool_label(node), KARPENTER if NODE_POOL in node.labels else CLUSTER_AUTOSCALER)
+            for node in nodes
+        )
+        return (PoolGrowth(pool, count, name) for (pool, name), count in sorted(counts.items()))
+
+    def _others_placed(self) -> Iterator[str]:
+        old, new = self.before.cluster, self.world.initial.cluster
+        own = {live.node for live in self._pods}
+        for event in self.world.events:
+            if event.code == "bound" and event.pod.key in old.waiting and not self._owns(event):
+                was, now = old.nodes.get(event.node), new.nodes.get(event.node)
+                is_edited = now is not None and (was is None or _differ(was, now))
+                if is_edited or (now is None and event.node in own):
+                    yield event.pod.key
+
+
+def _differ(one: NodeView, other: NodeView) -> bool:
+    return one.node != other.node or len(one.pods) != len(other.pods)
+
+
+def _count_with_node(owner: Owner, store: ObjectStore) -> int:
+    return sum(bool(live.node) for live in pods_under(owner, store))
+
+
+def _by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Evictions]:
+    """Group the evicted pods, as if all came back."""
+    groups: dict[Owner, list[LivePod]] = {}
+    for live in pods:
+        owner = before.store.workload_of(live) or Owner(BARE_POD, *live.key.split("/"))
+        groups.setdefault(owner, []).append(live)
+    found = {}
+    for owner, lost in groups.items():
+        # This is the Deployment even if only its ReplicaSet was read.
+        kind, name = workload_kind_and_name(lost[0].pod, before.snapshot)
+        found[owner] = Evictions(
+            ObjectName(kind if lost[0].owner else BARE_POD, owner.namespace, name),
+            tuple(live.key for live in lost),
+            _count_with_node(owner, before.store),
+            returning=len(lost),
+            priority=max(live.view.priority for live in lost),
+            nodes=tuple(dict.fromkeys(live.node for live in lost)),
+        )
+    return found
+
+
+def with_moves(outcome: Outcome, keys: Sequence[str], before: InitialState) -> Outcome:
+    """Add the pods that were moved, one at a time, before the simulation began."""
+    moved = _by_workload(map(before.store.pods.__getitem__, keys), before)
+    lowest = outcome.lowest_ready
+    if any(each.workload == outcome.workload for each in moved.values()):
+        lowest = max(0, min(lowest, outcome.ready_before - 1))
+    return replace(
+        outcome,
+        lowest_ready=lowest,
+        evictions=(*(replace(each, is_move=True) for each in moved.values()), *outcome.evictions),
+        otherwise=outcome.otherwise and with_moves(outcome.otherwise, keys, before),
+    )

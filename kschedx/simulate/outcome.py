@@ -1,0 +1,143 @@
+"""Outcome: how far a workload gets in a simulation, and what that costs others."""
+
+from __future__ import annotations
+
+import enum
+from collections.abc import Iterable
+from typing import Final
+
+from kschedx.api.published import Hidden, published
+from kschedx.api.record import Record, replace
+from kschedx.cluster.references import ObjectName
+
+BARE_POD: Final = "Pod"
+"""The kind of the workload that a pod without a controller is."""
+
+
+class StopCode(enum.StrEnum):
+    """What keeps a workload from having all its pods Ready at the wanted revision."""
+
+    NO_NODE = "no-node"
+    REFUSED = "refused"
+    """The API server refuses the next pod, as for a quota."""
+    CANNOT_START = "cannot-start"
+    """A pod gets a node, but no volume or no kubelet."""
+    NOT_READY = "not-ready"
+    """A pod that was not Ready on its node before stays so."""
+    HELD = "held"
+    """A setting keeps old pods on purpose, such as a partition."""
+    STALLED = "stalled"
+    """The controller replaces or creates no more pods."""
+
+
+class Stop(Record):
+    """What stops the rest of a workload's pods."""
+
+    code: StopCode
+    pod: str = ""
+    """The pod that the workload waits for, as "namespace/name"; empty if there is none."""
+    reason: str = ""
+    """What the scheduler, the API server or the kubelet has against it, or the setting."""
+
+
+class PoolGrowth(Record):
+    """The nodes that an autoscaler adds to one pool."""
+
+    pool: str
+    count: int
+    autoscaler: str
+
+
+class Evictions(Record):
+    """The running pods that one workload loses."""
+
+    workload: ObjectName
+    pods: tuple[str, ...]
+    """The pods, as "namespace/name"."""
+    of: int
+    """The number of the workload's pods that had a node before."""
+    returning: int | None
+    """The number of their replacements that get a node; null if its controller is not known."""
+    priority: int = 0
+    """The highest priority among the pods."""
+    is_move: bool = False
+    """Whether the fix itself evicts them. Otherwise, the scheduler preempts them."""
+    nodes: Hidden[tuple[str, ...]] = ()
+
+
+class Outcome(Record):
+    """How far a workload gets in a simulation that runs until nothing changes."""
+
+    workload: ObjectName
+    wanted: int
+    ready: int
+    """The number of pods that are Ready at the wanted revision in the end."""
+    ready_before: int
+    lowest_ready: int
+    """The lowest number of Ready pods at any time, of any revision."""
+    waiting: int
+    """The number of pods that lacked a node before, or were not created."""
+    placed: int
+    """The number of those that get a node."""
+    replaces_pods: bool = False
+    """Whether it takes a rollout, because pods of an older revision had a node."""
+    stop: Stop | None = None
+    """What stops the rest; null if all pods are Ready at the wanted revision."""
+    added_nodes: tuple[PoolGrowth, ...] = ()
+    """The nodes that autoscalers add, and that the workload's or the evicted pods get."""
+    evictions: tuple[Evictions, ...] = ()
+    broken_budgets: tuple[str, ...] = ()
+    """The PodDisruptionBudgets that the evictions violate, as "namespace/name"."""
+    others_placed: tuple[str, ...] = ()
+    """The waiting pods of other workloads that get a new or changed node."""
+    assumptions: tuple[str, ...] = ()
+    not_checked: str = ""
+    """Why the simulation may differ from the cluster; empty if it is complete."""
+    otherwise: Outcome | None = None
+    """The best end, if Kubernetes allows several. This outcome is then the worst."""
+    next_rollout: Stop | None = None
+    """What would stop a restart afterwards at its first pod; null if nothing is known to."""
+    nodes: Hidden[tuple[str, ...]] = ()
+    """The nodes that the workload's pods get, in that order."""
+
+    @published
+    def reaches_goal(self) -> bool:
+        """Whether no pod is left waiting, and any rollout goes as far as its settings allow."""
+        is_unrelated = self.stop is not None and self.stop.code in _NO_OBSTACLES
+        is_done = self.stop is None or (is_unrelated and self.placed == self.waiting)
+        return is_done and not self.not_checked
+
+    @property
+    def best(self) -> Outcome:
+        return self.otherwise or self
+
+    @property
+    def preempted(self) -> tuple[Evictions, ...]:
+        return tuple(each for each in self.evictions if not each.is_move)
+
+    @property
+    def victims(self) -> tuple[str, ...]:
+        return tuple(key for each in self.preempted for key in each.pods)
+
+    @property
+    def left_pending(self) -> int:
+        """The number of preempted pods whose replacements are known to get no node."""
+        known = (each for each in self.preempted if each.returning is not None)
+        return sum(len(each.pods) - (each.returning or 0) for each in known)
+
+    @classmethod
+    def worst_of(cls, outcomes: Iterable[Outcome]) -> Outcome:
+        """Return the worst of the ends that Kubernetes allows, with the best if that differs."""
+        worst, *others = sorted(outcomes, key=_progress)
+        differs = others and _progress(others[-1]) != _progress(worst)
+        return replace(worst, otherwise=others[-1]) if differs else worst
+
+
+_NO_OBSTACLES: Final = (StopCode.NOT_READY, StopCode.HELD)
+
+
+def _progress(outcome: Outcome) -> tuple[object, ...]:
+    harm = len(outcome.broken_budgets), len(outcome.victims), outcome.left_pending
+    victims = [(each.workload, len(each.pods)) for each in outcome.preempted]
+    progress = outcome.reaches_goal, outcome.placed, outcome.ready
+    return *progress, *(-count for count in harm), sorted(victims)
