@@ -2,19 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, Final
+from typing import Final
 
 from kschedx.answers.unknown_fields import may_offer
-from kschedx.api.pod import Pod, PodTemplate
+from kschedx.api.pod import PodTemplate
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, join_names
+from kschedx.api.words import join_names
 from kschedx.api.workloads.named_pod import with_copied_resources
-from kschedx.cluster.mutations.new_pod import replacement_of
 from kschedx.cluster.needs import RETRY_SECONDS, NeedKind
-from kschedx.cluster.node_kinds import is_autopilot, is_one_computer
+from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision
 from kschedx.ecosystem.service_pods import service_of
@@ -36,16 +35,15 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import RemoveTaint
 from kschedx.fixes.edits.placement import AddToleration, KeepOnOneNode, RunBeside
 from kschedx.fixes.edits.workloads import ReduceReplicas
-from kschedx.fixes.fix import NEEDED_TOO, Effect, Fix, Fixes, steps
+from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.operator_jobs import RecreateJob
-from kschedx.fixes.order import ROLLBACK_PLACE, sort_key
+from kschedx.fixes.order import ROLLBACK_PLACE, in_order
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.fixes.resource_fields import ResourceFields
+from kschedx.simulate.outcome import StopCode
 
-if TYPE_CHECKING:
-    from kschedx.simulate.control_plane import ControlPlane
-
-
+_NEEDED_TOO: Final = "The pod needs this too, for its second cause."
 _APPROACHES: Final = {
     KeepOnOneNode.code: Approach.JOIN,
     RunBeside.code: Approach.JOIN,
@@ -58,14 +56,16 @@ class PodFixSearch(Record, dict=True):
 
     found: Investigation
     scheduler: Scheduler
-    control_plane: Callable[[], ControlPlane]
-    """The function that returns the simulator's control plane, which is created on first use."""
     is_second: bool = False
-    """Whether the cause is the pod's second. No rollout completes while the first one lasts."""
+    """Whether the cause is the pod's second. No fix has an outcome while the first one lasts."""
 
     @property
     def evidence(self) -> Evidence:
         return self.found.evidence
+
+    @property
+    def outcomes(self) -> Outcomes | None:
+        return None if self.is_second else self.evidence.outcomes
 
     @property
     def diagnosis(self) -> Diagnosis:
@@ -83,7 +83,8 @@ class PodFixSearch(Record, dict=True):
         items = found.items
         if items and not (items[0].replayed and items[0].complete):
             items = (items[0], *self._fix_for_second_cause(), *items[1:])
-        fixes = advise(replace(found, items=items), pod, cluster, unit=self.evidence.unit)
+        tell = partial(advise, unit=self.evidence.unit, baseline=self.evidence.waiting_outcome)
+        fixes = tell(replace(found, items=items), pod, cluster)
         if self.evidence.what_if.deadlock:
             fixes = replace(fixes, items=_with_rollback_in_view(fixes.items))
         if any(fix.approach is Approach.WAIT for fix in items):  # nothing is tempting then
@@ -100,10 +101,12 @@ class PodFixSearch(Record, dict=True):
         search = replace(self, found=investigate(evidence), is_second=True)
         for fix in (search._sorted_fixes(thorough=False) or Fixes()).items[:1]:
             if isinstance(step := fix.edits[0], ManualStep):
-                yield replace(fix, edits=(replace(step, notes=(str(NEEDED_TOO), *step.notes)),))
+                yield replace(fix, edits=(replace(step, notes=(_NEEDED_TOO, *step.notes)),))
             else:
                 made = steps(fix.edits, self.evidence.pod, self.evidence.cluster)
-                yield replace(fix, steps=made, complete=False, effects=(NEEDED_TOO,))
+                yield replace(
+                    fix, steps=made, complete=False, effects=(), notes=(_NEEDED_TOO, *fix.notes)
+                )
 
     def _sorted_fixes(self, *, thorough: bool) -> Fixes | None:
         manual = self._manual_steps()
@@ -112,18 +115,29 @@ class PodFixSearch(Record, dict=True):
             last = self._last_fixes(())
             return Fixes(last) if last else None
         searched = searched or Fixes()
-        found = (*map(self._with_notes_on_nodes, searched.items), *self._rollback_fixes(manual))
+        found = (*map(self._with_note_on_pool, searched.items), *self._rollback_fixes(manual))
         items = (
-            *(_replayed_or_not(step, found) for step in manual),
+            *(self._replayed_or_not(step, found) for step in manual),
             *self._autoscaler_fixes(),
             *map(Fix.of_manual_step, self._mismatch_steps()),
             *self._rollout_fixes(),
             *filter(None, [self._new_job]),
             *(fix for fix in found if all(fix.edits[:1] != step.edits for step in manual)),
         )
-        return replace(
-            searched, items=tuple(sorted((*items, *self._last_fixes(items)), key=sort_key))
-        )
+        return replace(searched, items=in_order((*items, *self._last_fixes(items))))
+
+    def _tested(self, fix: Fix) -> Fix:
+        return self.outcomes.tested(fix, self.evidence.pod) if self.outcomes else fix
+
+    def _replayed_or_not(self, step: ManualStep, found: Sequence[Fix]) -> Fix:
+        """Return the replayed fix that begins with the step's edits, or else the step itself."""
+        manual = Fix.of_manual_step(step)
+        if step.approach is Approach.WAIT and step == wait_step(self.evidence):
+            return replace(manual, outcome=self.evidence.waiting_outcome)
+        fix = next((listed for listed in found if listed.edits[:1] == step.edits), None)
+        if fix is None:
+            return manual
+        return replace(fix, advice=step, approach=manual.approach, targeted=manual.targeted)
 
     def _manual_steps(self) -> tuple[ManualStep, ...]:
         """Return steps to wait, to change a rule that the template lacks, and the usual ones."""
@@ -188,41 +202,21 @@ class PodFixSearch(Record, dict=True):
         pod, cluster = self.evidence.pod, self.evidence.cluster
         new, after = apply_all(edits, pod.as_replacement(), cluster.without_pods([pod.key]))
         attempt = self.scheduler.attempt(after.view(new), after, dry_runs=False)
-        made = steps(edits, pod, cluster)
-        fix = _for_rollout(Fix(edits, "no node found", steps=made))
-        if nodes := attempt.winners:
-            fix = replace(fix, result=f"fits {join_names(nodes, 'or')}", nodes=nodes)
-            return fix.with_other_nodes(attempt.feasible, new, after)
-        effect = Effect("this alone may not be enough: the replay finds no node for the new pod")
-        return replace(fix, complete=False, effects=(effect,))
+        fix = _for_rollout(Fix(edits, nodes=attempt.winners, steps=steps(edits, pod, cluster)))
+        tested = self._tested(fix := fix.with_other_nodes(attempt.feasible, new, after))
+        stop = tested.outcome and tested.outcome.stop
+        # The simulation does not see every field, such as the name of a Secret.
+        is_unseen = stop and (stop.code, stop.pod) == (StopCode.NOT_READY, pod.key)
+        return replace(fix.with_outcome(None), effects=()) if is_unseen else tested
 
-    def _with_notes_on_nodes(self, fix: Fix) -> Fix:
-        """Show a fix that adds nodes if it spares a preemption, or may be the autoscaler's job."""
+    def _with_note_on_pool(self, fix: Fix) -> Fix:
+        """Say so if the nodes that a fix adds may be the autoscaler's job."""
         scale_up = self.evidence.scale_up
-        if (
-            fix.codes[0] == AddNode.code
-            and scale_up
-            and scale_up.event
-            and scale_up.event.may_be_limit
-        ):
-            note = (
-                f"If {scale_up.autoscaler} manages that pool, raise its maximum by as many instead."
-            )
-            fix = replace(fix, prices=(*fix.prices, note))
-        victims = self.evidence.preemption.victims if self.evidence.preemption else ()
-        if (
-            not victims
-            or fix.codes != (AddNode.code,)
-            or fix.waiting_count
-            or fix.other_placed_count
-        ):
+        may_be_limit = scale_up and scale_up.event and scale_up.event.may_be_limit
+        if scale_up is None or not may_be_limit or fix.codes[0] != AddNode.code:
             return fix
-        pods = agree(len(victims), "both pods", "all these pods")
-        return replace(fix, effects=(f"Then {pods} have room.",))
-
-    @property
-    def simulates(self) -> bool:
-        return Ability.SIMULATE in self.scheduler.abilities
+        note = f"If {scale_up.autoscaler} manages that pool, raise its maximum by as many instead."
+        return replace(fix, notes=(*fix.notes, note))
 
     def _search(self, *, thorough: bool) -> Fixes | None:
         evidence = self.evidence
@@ -230,43 +224,20 @@ class PodFixSearch(Record, dict=True):
         if evidence.placement is not None:
             if replacements := tuple(map(self._replacement_fix, first)):
                 return Fixes(replacements, replays=len(replacements))
-            if not (evidence.placement.volumes and self.simulates):
+            if not evidence.placement.volumes or self.outcomes is None:
                 return None
             from kschedx.scenarios.stopped_rollout import fixes_for_whole_rollout
 
-            fixes = fixes_for_whole_rollout(evidence.pod, evidence.snapshot, self.control_plane())
+            plane = self.outcomes.control_plane
+            fixes = fixes_for_whole_rollout(evidence.pod, evidence.snapshot, plane)
             return fixes and replace(fixes, items=tuple(map(_for_rollout, fixes.items)))
         if Ability.BATCH in self.scheduler.abilities or not (first or is_fixable(evidence.attempt)):
             return None
         search = partial(fixes_for_pod, evidence.attempt, evidence.cluster, self.scheduler)
         is_stuck = wait_step(evidence) is None and not evidence.what_if.outdated
         may_move = (lambda _: True) if is_stuck and not self.is_second else None
-        checks = self._allows, self._rolls_out, self._adds_node_for
-        hints = Hints(first, *checks, may_move, evidence.never_met)
+        hints = Hints(first, self._allows, may_move, evidence.never_met, outcomes=self.outcomes)
         return search(hints=hints, thorough=thorough)
-
-    def _rolls_out(self, edits: Edits) -> bool | None:
-        """Return whether the workload's rollout completes with these edits; None if unknown."""
-        pod, cluster = self.evidence.pod, self.evidence.cluster
-        workload = rollable_owner(pod, cluster.snapshot)
-        if workload is None or self.is_second or not self.simulates:
-            return True
-        from kschedx.scenarios.stopped_rollout import rolls_out
-
-        return rolls_out(edits, pod, workload, cluster, self.control_plane())
-
-    def _adds_node_for(self, running: Pod) -> bool:
-        """Return whether an autoscaler would add a node for the replacement of a running pod."""
-        replay = self.evidence.replay_autoscaler
-        if replay is None:
-            return False
-        pod = replacement_of(running, self.evidence.snapshot)
-        # Under its own name, the replacement would take the place of the running pod.
-        renamed = replace(pod, metadata=replace(pod.metadata, name=f"{pod.name}-new"))
-        scale_up = replay(renamed)
-        # Autopilot creates node groups as it needs them, so they cannot be read beforehand.
-        node = self.evidence.cluster.nodes[running.spec.node_name].node
-        return bool(scale_up.adds) or (is_autopilot(node) and scale_up.undecided)
 
     def _allows(self, edits: Edits) -> bool:
         """Return whether the edits make sense for this pod's problem, and so are worth simulating.
@@ -313,27 +284,21 @@ class PodFixSearch(Record, dict=True):
         """Yield the changes with which the autoscaler would add a node for the pod."""
         for found in self.evidence.pool_fixes.values():
             for fix in found.items:
-                yield replace(fix, approach=Approach.ADD_CAPACITY, targeted=True)
+                yield self._tested(replace(fix, approach=Approach.ADD_CAPACITY, targeted=True))
 
     def _rollout_fixes(self) -> Iterator[Fix]:
         """Yield the fix that unblocks the rollout, if the pod's workload is stuck in one."""
         what_if, pod, cluster = self.evidence.what_if, self.evidence.pod, self.evidence.cluster
         fix = None
         if what_if.outdated is not None:
-            from kschedx.scenarios.stopped_rollout import recreation_fix
+            edits = what_if.outdated.edits
+            fix = Fix(edits, nodes=what_if.outdated.nodes, steps=steps(edits, pod, cluster))
+            fix = self._tested(fix)
+        elif what_if.deadlock and what_if.after_terminating is None and self.outcomes:
+            from kschedx.scenarios.stopped_rollout import strategy_fix
 
-            fix = recreation_fix(what_if.outdated, pod, cluster)
-        elif what_if.deadlock and what_if.after_terminating is None and self.simulates:
-            from kschedx.scenarios.stopped_rollout import replicas_fix, strategy_fix
-
-            control_plane, scale_up = self.control_plane(), self.evidence.scale_up
-            if scale_up is not None and not scale_up.adds:
-                # The simulation knows no events, and would count on the forecast's node.
-                control_plane = control_plane.with_separate_caches()
-                control_plane.autoscaling = None
-            if isinstance(self.diagnosis, RolloutStuck) and (domains := self.diagnosis.domains):
-                fix = replicas_fix(domains, pod, cluster, control_plane)
-            fix = fix or strategy_fix(pod, cluster, control_plane)
+            domains = self.diagnosis.domains if isinstance(self.diagnosis, RolloutStuck) else 0
+            fix = strategy_fix(pod, self.outcomes, domains or 0)
         if fix is not None:
             yield _for_rollout(fix)
 
@@ -359,8 +324,8 @@ class PodFixSearch(Record, dict=True):
         """Yield the rollback of the pod's workload, if its previous revision runs or would run."""
         pod, snapshot = self.evidence.pod, self.evidence.snapshot
         item = rollable_owner(pod, snapshot)
-        undo = UndoRollout.of(item, snapshot) if item is not None and self.simulates else None
-        if item is None or undo is None or self.is_second:
+        undo = UndoRollout.of(item, snapshot) if item is not None else None
+        if item is None or undo is None or self.outcomes is None:
             return
         lacks_node = self.evidence.situation in LACKS_A_NODE
         is_new = lacks_node and is_first_of_revision(
@@ -370,7 +335,7 @@ class PodFixSearch(Record, dict=True):
             return
         from kschedx.scenarios.stopped_rollout import rollback_fix
 
-        if fix := rollback_fix(undo, pod, item, self.evidence.cluster, self.control_plane()):
+        if fix := rollback_fix(undo, pod, item, self.outcomes):
             is_cause = any(
                 lead.code == "revision-changed" and lead.sentences for lead in self.found.leads
             )
@@ -385,15 +350,6 @@ def _with_rollback_in_view(fixes: tuple[Fix, ...]) -> tuple[Fix, ...]:
         return fix.replayed and any(isinstance(edit, UndoRollout) for edit in fix.edits)
 
     return (*first, *sorted(rest, key=lambda fix: not is_rollback(fix)))
-
-
-def _replayed_or_not(step: ManualStep, found: Sequence[Fix]) -> Fix:
-    """Return the replayed fix that begins with the step's edits, or else the step itself."""
-    manual = Fix.of_manual_step(step)
-    fix = next((listed for listed in found if listed.edits[:1] == step.edits), None)
-    if fix is None:
-        return manual
-    return replace(fix, advice=step, approach=manual.approach, targeted=manual.targeted)
 
 
 def _for_rollout(fix: Fix) -> Fix:

@@ -20,24 +20,23 @@ from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.autoscalers.factory import AutoscalerFactory, autoscaler_of
 from kschedx.cluster.needs import Need
 from kschedx.cluster.owners import owners_of
-from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.evidence import Evidence, Subject, workload_evidence
 from kschedx.explain.explanation import Explanation, explain
-from kschedx.explain.forecasts.what_if import Outdated, deletion_among
+from kschedx.explain.forecasts.what_if import deletion_among
 from kschedx.explain.investigation import investigate, leads_for
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.leads.warnings import reported_faults
 from kschedx.explain.replay import Helpers, replay_pod
 from kschedx.explain.reported.agreement import Replayed
 from kschedx.explain.situation import Situation
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:
     from kschedx.autoscalers.autoscaler import Autoscaler
-    from kschedx.simulate.control_plane import ControlPlane
 
 _MAX_REPORTS: Final = 3
 
@@ -101,7 +100,7 @@ class Replay:
         found = investigate(evidence)
         fixes = None
         if with_fixes:
-            search = PodFixSearch(found, self.scheduler, lambda: self._control_plane)
+            search = PodFixSearch(found, self.scheduler)
             fixes = search.run(thorough=all_fixes)
             fixes = fixes and only_certain(fixes, evidence)
         explanation = explain(found, fixes, with_nodes=with_nodes)
@@ -109,7 +108,7 @@ class Replay:
             # The diagnosis does not need this, so the evidence saves the replays.
             by_hand = deletion_among(fixes, evidence.attempt, self.cluster)
             explanation = replace(explanation, what_if=replace(evidence.what_if, by_hand=by_hand))
-        return Explained(evidence.outcome, explanation)
+        return Explained(evidence.as_replayed, explanation)
 
     def evidence(
         self,
@@ -127,13 +126,14 @@ class Replay:
         autoscaler = self._autoscaler if pod.pending and not pod.spec.node_name else None
         helpers = Helpers(
             self.replay_pod,
-            self._simulate_recreation,
+            self.outcomes,
             autoscaler.answer if autoscaler else None,
             self._settings.ignored,
         )
         found = replay_pod(
             pod, self.cluster, self.scheduler, helpers, with_nodes=with_nodes, with_drift=with_drift
         )
+        found = replace(found, is_featured=True) if with_remedies else found
         if with_remedies and found.replay_autoscaler and (make := self._make_autoscaler):
             from kschedx.fixes.pools import PoolFixSearch
 
@@ -159,28 +159,14 @@ class Replay:
         return self._make_autoscaler(self.cluster) if self._make_autoscaler else None
 
     @cached_property
-    def _control_plane(self) -> ControlPlane:
-        settings = replace(self._settings, ignored=self._autoscaler is None)  # no second search
-        made = control_plane(self.scheduler, self.server, self.snapshot, settings)
-        made.known_cluster = self.cluster
-        return made
-
-    def _simulate_recreation(self, attempt: Attempt) -> Outdated | None:
-        """Simulate deleting a stuck StatefulSet pod that still has an old revision.
-
-        Return the result if the recreated pod would get a node, and otherwise None.
-        """
-        pod = attempt.pod.pod
-        owner = pod.metadata.controller
-        if owner is None or not workload_kind(owner).has_ordinals:
-            return None
-        if attempt.winners or attempt.held is not None or pod.terminating:
-            return None
+    def outcomes(self) -> Outcomes | None:
+        """What simulates courses of action in this cluster; None for a batch scheduler."""
         if Ability.SIMULATE not in self.scheduler.abilities:
             return None
-        from kschedx.scenarios.stopped_rollout import simulate_recreation
-
-        return simulate_recreation(pod, self.snapshot, self._control_plane)
+        settings = replace(self._settings, ignored=self._autoscaler is None)  # no second search
+        plane = control_plane(self.scheduler, self.server, self.snapshot, settings)
+        plane.known_cluster = self.cluster
+        return Outcomes(plane, self.cluster)
 
 
 class AllReplays:

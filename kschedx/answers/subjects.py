@@ -51,6 +51,7 @@ from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.order import sort_key
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -205,7 +206,7 @@ def _rollback(found: Investigation, plane: ControlPlane) -> Fix | None:
     # A record may be uncertain, and the revisions may differ only in fields that are not simulated.
     if recorded or undo.template == item.template:
         return Fix.of_manual_step(ManualStep(undo.action, command=undo.command, approach=approach))
-    if (fix := rollback_fix(undo, pod, item, cluster, plane)) is None:
+    if (fix := rollback_fix(undo, pod, item, Outcomes(plane, cluster))) is None:
         return None
     fix = replace(fix, approach=approach, targeted=approach is Approach.CORRECT)
     return advise(Fixes((fix,)), pod, cluster).items[0]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence, Set
 from functools import cache, partial
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Final, TypeVar
 
 from kschedx.api.event import Event
 from kschedx.api.meta import Object
@@ -51,7 +51,9 @@ from kschedx.explain.situation import (
     classify_attempt,
     classify_unschedulable,
 )
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.resource_rules import with_resource
+from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.snapshot import Snapshot
 from kschedx.snapshot.unknown_fields import UNNAMED
 
@@ -60,6 +62,9 @@ if TYPE_CHECKING:
     from kschedx.fixes.pools import PoolFixSearch
 
 C = TypeVar("C", bound=Cause)
+_MAY_CHANGE: Final = frozenset(
+    {*LACKS_A_NODE, Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING}
+)
 
 
 class Subject(Record):
@@ -91,6 +96,10 @@ class Evidence(Record, dict=True):
     """The function that simulates the cluster's autoscaler for a pod; None if there is none."""
     pool_search: PoolFixSearch | None = None
     """The search for changes of the autoscaler's pools; None if they are not asked for."""
+    outcomes: Outcomes | None = None
+    """What simulates courses of action for the pod's workload; None if nothing does."""
+    is_featured: bool = False
+    """Whether the answer is about this pod, which then gets simulations of its own."""
     ignores_autoscaler: bool = False
     """Whether the user has asked to leave the autoscaler out."""
     replayed: bool = True
@@ -267,6 +276,20 @@ class Evidence(Record, dict=True):
         search = self.pool_search
         return search.run(self.scale_up) if search and self.scale_up else {}
 
+    @cached_property
+    def waiting_outcome(self) -> Outcome | None:
+        """How far the pod's workload gets if nobody acts; None if that was not simulated."""
+        if self.outcomes is None or self.situation not in _MAY_CHANGE:
+            return None
+        if self.is_featured:
+            outcome = self.outcomes.of((), self.pod)
+        elif self.situation is Situation.PREEMPTION_WILL_HELP or self.gets_new_node:
+            outcome = self.outcomes.among_all(self.pod)
+        else:
+            return None
+        # An autoscaler may report a node of which the simulation knows nothing.
+        return None if self.gets_new_node and outcome and not outcome.best.placed else outcome
+
     @property
     def gets_new_node(self) -> bool:
         return self.scale_up is not None and bool(self.scale_up.adds)
@@ -277,7 +300,7 @@ class Evidence(Record, dict=True):
         return self._funnel_and_shortage[1]
 
     @cached_property
-    def outcome(self) -> Replayed:
+    def as_replayed(self) -> Replayed:
         """The simulated scheduling result, to compare with the real scheduler's message."""
         if not self.replayed:
             return Replayed()
@@ -286,7 +309,7 @@ class Evidence(Record, dict=True):
     @cached_property
     def agreement(self) -> Agreement:
         """The comparison of the simulated result with the real scheduler's message."""
-        return compare(self.pod, self.outcome)
+        return compare(self.pod, self.as_replayed)
 
     @cached_property
     def _units(self) -> dict[str, Unit]:

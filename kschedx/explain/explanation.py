@@ -54,6 +54,7 @@ from kschedx.explain.resources.requests import (
 from kschedx.explain.situation import FITS_NO_NODE, Situation
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.fix import Fixes
+from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.unknown_fields import UNNAMED
 
 if TYPE_CHECKING:
@@ -209,6 +210,8 @@ class Explanation(Record):
     """The results of trying the pod again without certain pods, such as terminating ones."""
     scale_up: ScaleUp | None = None
     """The expected reaction of the autoscaler; null if there is none, or no new node is needed."""
+    waiting_outcome: Outcome | None = None
+    """How far the pod's workload gets if nobody acts; null if that was not simulated."""
     fixes: Fixes | None = None
     """The changes that would let the pod run; null if no search for fixes was made."""
     requests: tuple[ResourceRequest, ...] = ()
@@ -266,6 +269,8 @@ class Explanation(Record):
         """Whether preemption, terminating pods or the autoscaler make room without the user."""
         waits = (Situation.PREEMPTION_WILL_HELP, Situation.WAITING_FOR_TERMINATING)
         forecast = self.situation in waits or (self.scale_up is not None and self.scale_up.adds)
+        if (outcome := self.waiting_outcome) is not None and not outcome.not_checked:
+            forecast = forecast and outcome.placed == outcome.waiting
         return bool(forecast) and not any(lead.outlook for lead in self.diagnosis.leads)
 
     @property
@@ -404,6 +409,7 @@ def explain(
         otherwise=_explain_if_tried(evidence.if_tried, with_nodes=with_nodes),
         also_blocked=evidence.also_blocked,
         what_if=evidence.what_if,
+        waiting_outcome=evidence.waiting_outcome,
         scale_up=evidence.scale_up and with_remedies(evidence.scale_up, evidence.pool_fixes),
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),

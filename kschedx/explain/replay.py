@@ -21,7 +21,7 @@ from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence, plain_evidence
-from kschedx.explain.forecasts.what_if import Outdated, what_if
+from kschedx.explain.forecasts.what_if import outdated, what_if
 from kschedx.explain.rejections.also_blocked import also_blocked
 from kschedx.explain.rejections.blockers import causes_of
 from kschedx.explain.rejections.node_report import PodOnNode, evictions_on, node_report
@@ -31,14 +31,15 @@ from kschedx.explain.reported.placement import (
     kubelet_waits,
     terminating_victims,
 )
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.snapshot.snapshot import Snapshot
 
 
 class Helpers(Record):
-    """The replays that need an autoscaler, the simulator or another scheduler."""
+    """What the replays of one cluster share."""
 
     other_pod: Callable[[Pod], Evidence]
-    recreation: Callable[[Attempt], Outdated | None]
+    outcomes: Outcomes | None
     autoscaler: ReplayAutoscaler | None
     ignores_autoscaler: bool
 
@@ -61,7 +62,13 @@ def replay_pod(  # noqa: PLR0913 - two are options
     if pod.terminal or pod.spec.node_name:
         untried = Attempt(view, scheduler.name, node_count=len(cluster.nodes))
         placement = _placement(view, cluster, scheduler if with_drift else None)
-        return Evidence(untried, cluster, placement=placement, replay_pod=helpers.other_pod)
+        return Evidence(
+            untried,
+            cluster,
+            placement=placement,
+            replay_pod=helpers.other_pod,
+            outcomes=helpers.outcomes,
+        )
     has_nodes = cluster.nodes or cluster.snapshot.read(Node)
     if not (has_nodes or pod.terminating or scheduler.hold_verdict(view, cluster)):
         return Evidence(Attempt(view, scheduler.name), cluster, replayed=False)
@@ -72,12 +79,15 @@ def replay_pod(  # noqa: PLR0913 - two are options
         _with_further_causes(attempt, cluster, scheduler, with_nodes=with_nodes),
         nomination=nomination_of(view, cluster, scheduler),
         replay_pod=helpers.other_pod,
+        outcomes=helpers.outcomes,
         ignores_autoscaler=helpers.ignores_autoscaler,
         replay_autoscaler=helpers.autoscaler if may_scale else None,
     )
     if Ability.BATCH in abilities:  # each scenario would schedule all pods again
         return found
-    scenarios = replace(what_if(attempt, cluster, scheduler), outdated=helpers.recreation(attempt))
+    scenarios = what_if(attempt, cluster, scheduler)
+    if helpers.outcomes is not None:
+        scenarios = replace(scenarios, outdated=outdated(attempt, helpers.outcomes))
     found = replace(found, what_if=scenarios, replay_in=partial(plain_evidence, scheduler))
     if attempt.held is None or pod.terminating or not has_nodes:
         return found

@@ -189,6 +189,11 @@ class Fix(Record):
         return join_names(sorted(people | questions))
 
     @property
+    def is_partial(self) -> bool:
+        """Whether a complete simulation has shown that the fix does not reach the goal."""
+        return not (self.outcome is None or self.outcome.not_checked or self.outcome.reaches_goal)
+
+    @property
     def codes(self) -> tuple[str, ...]:
         return tuple(edit.code for edit in self.edits)
 

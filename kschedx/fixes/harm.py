@@ -21,7 +21,7 @@ from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.names import relative_name, workload_name
-from kschedx.cluster.node_kinds import INCIDENTAL_LABELS
+from kschedx.cluster.node_kinds import INCIDENTAL_LABELS, is_autopilot
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.operated.places import Place
 from kschedx.cluster.operated.pod_requests import memory_refusal
@@ -35,7 +35,7 @@ from kschedx.ecosystem.taints import CONTROL_PLANE, GPU, LEAVING, is_startup_tai
 from kschedx.fixes.edits.claims import MovePodsWithoutClaims, RecreateClaim, is_own_claim, is_unused
 from kschedx.fixes.edits.deletions import DeletePods, EndDeletion
 from kschedx.fixes.edits.devices import DeleteDeviceClaim, RequestFewerDevices, TolerateDeviceTaint
-from kschedx.fixes.edits.edit import Edit
+from kschedx.fixes.edits.edit import Edit, PodEdit
 from kschedx.fixes.edits.nodes import LabelNode, RemoveTaint
 from kschedx.fixes.edits.placement import (
     AddToleration,
@@ -49,6 +49,7 @@ from kschedx.fixes.edits.resources import LowerOverhead, LowerPodRequest, LowerR
 from kschedx.fixes.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.fixes.new_nodes import can_set_label
 from kschedx.fixes.prices import group_clause
+from kschedx.simulate.outcome import Outcome
 
 if TYPE_CHECKING:
     from kschedx.cluster.readiness import WorkloadReadiness
@@ -100,27 +101,33 @@ def refusal_of_memory(cuts: Mapping[str, int], pod: Pod, cluster: ClusterView) -
     return memory_refusal(Place(item), cuts) if item else ""
 
 
-def preemption_harm(
-    pod: Pod,
-    cluster: ClusterView,
-    candidate: Candidate,
-    get_nodes: Callable[[], bool],
-    namespace: str,
-) -> str:
-    """Return the reason not to raise a pod's priority, given the evictions that would follow.
+def preemption_harm(pod: Pod, cluster: ClusterView, candidate: Candidate, namespace: str) -> str:
+    """Return the reason not to raise a pod's priority, given the evictions for this one pod.
 
-    Evictions count as harm, except for a pod that is tied to its node. It may evict pods if their
-    replacements get a node and no disruption budget is violated. `get_nodes` returns whether the
-    replacements of the victims all get a node, possibly a new one.
+    Evictions count as harm, except for a pod that is tied to its node. Its outcome then decides.
     """
     victims = [victim.pod for victim in candidate.victims]
     evicts = f"it would evict {_names((victim.key for victim in victims), namespace)}"
-    owned = [victim.metadata.controller is not None for victim in victims]
-    if not any(owned):
+    if not any(victim.metadata.controller for victim in victims):
         return f"{evicts}, which nothing recreates"
-    if not all(owned) or any(map(is_one_per_node, victims)) or not get_nodes():
-        return _left_without_node(victims, namespace)
-    return "" if _is_tied(pod, cluster) and not candidate.violations else evicts
+    return "" if _is_tied(pod, cluster) else evicts
+
+
+def eviction_harm(
+    edits: Sequence[Edit], outcome: Outcome, cluster: ClusterView, namespace: str
+) -> str:
+    """Return the reason not to change a workload whose pods then evict others; empty if none."""
+    if outcome.left_pending and any(isinstance(edit, PodEdit) for edit in edits):
+        return _left_without_node(outcome.victims, namespace)
+    if not outcome.victims or not any(isinstance(edit, RaisePriority) for edit in edits):
+        return ""
+    evicts = f"it would evict {_names(outcome.victims, namespace)}"
+    if outcome.broken_budgets:
+        return f"{evicts}, against a disruption budget"
+    # Autopilot adds nodes for the victims, which the simulation cannot model.
+    is_unknown = any(each.returning is None for each in outcome.preempted)
+    is_autoscaled = any(is_autopilot(node.node) for node in cluster.nodes.values())
+    return evicts if is_unknown and not is_autoscaled else ""
 
 
 def _is_tied(pod: Pod, cluster: ClusterView) -> bool:
@@ -132,8 +139,8 @@ def _is_tied(pod: Pod, cluster: ClusterView) -> bool:
     )
 
 
-def _left_without_node(victims: Sequence[Pod], namespace: str) -> str:
-    names = _names((victim.key for victim in victims), namespace)
+def _left_without_node(victims: Sequence[str], namespace: str) -> str:
+    names = _names(victims, namespace)
     return f"it would evict {names}, which then {agree(len(victims), 'fits', 'fit')} no node"
 
 
@@ -204,7 +211,7 @@ def rollout_harm(  # noqa: PLR0913 - the results of two simulations
         running = [v for v in others if v.spec.node_name and v.key not in evicted_anyway]
         waiting = sum(not victim.spec.node_name for victim in others)  # they lose nothing
         if running and displaced > waiting:
-            reasons.append(_left_without_node(running, namespace))
+            reasons.append(_left_without_node([v.key for v in running], namespace))
         elif keeps_old_pods and any(v.spec.node_name and v not in others for v in evicted):
             reasons.append("its new pods would evict the old ones that still serve")
     return _join([*reasons, harm(edits, pod, cluster, namespace)])

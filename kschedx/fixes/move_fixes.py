@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, best_names, format_count, join_names
+from kschedx.api.words import format_count
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.pod_view import PodView
@@ -21,6 +21,7 @@ from kschedx.fixes.edits.edit import Approach, Edits, apply_all
 from kschedx.fixes.fix import Fix, Fixes, MoveOutcome, steps
 from kschedx.fixes.moves import MovePlan, MoveSearch
 from kschedx.fixes.new_nodes import node_like
+from kschedx.fixes.outcomes import Outcomes
 
 MAX_WAITING: Final = 20
 """Five moves hardly make room for more pods than this."""
@@ -35,7 +36,7 @@ class MoveProblem(Record):
     scheduler: Scheduler
     may_move: Callable[[PodView], bool]
 
-    def add_to(self, fixes: Fixes) -> Fixes:
+    def add_to(self, fixes: Fixes, outcomes: Outcomes | None) -> Fixes:
         """Return the other fixes with the best plan, or with the reason why there is none."""
         nodes = list(self._blocked_nodes())
         if not nodes or Ability.FILTER_NODE not in self.scheduler.abilities:
@@ -54,6 +55,7 @@ class MoveProblem(Record):
         approach = Approach.DISTURB if adds_nodes or not is_pinned else Approach.ADD_CAPACITY
         is_first = plan.is_harmless and not (plan.rivals or first) and placed == pods
         fix = replace(fix, approach=Approach.MOVE if is_first else approach)
+        fix = outcomes.tested(fix, self.attempt.pod.pod) if outcomes else fix
         return replace(fixes, items=(*fixes.items, fix), moves=MoveOutcome.FOUND)
 
     def _blocked_nodes(self) -> Iterator[str]:
@@ -92,36 +94,7 @@ class MoveProblem(Record):
         if not plan.moves:
             return None
         pod, edits = self.attempt.pod.pod, (*first, *plan.moves)
-        nodes = tuple(dict.fromkeys(plan.nodes))
-        fix = Fix(
-            edits,
-            f"fits {join_names(nodes)}",
-            nodes[:1],
-            steps=steps(edits, pod, self.cluster),
-            other_placed_count=len(plan.included),
-            effects=(self._effect(plan),),
-            prices=tuple(_rival_sentences(plan, pod.namespace)),
-        )
-        if self.siblings:
-            fix = replace(fix, waiting_count=len(self.siblings) + 1, placed_count=len(plan.nodes))
-        return fix
-
-    def _effect(self, plan: MovePlan) -> str:
-        waiting, placed = len(self.siblings) + 1, len(plan.nodes)
-        if placed < waiting:
-            return f"This places only {placed} of the {waiting} waiting pods."
-        if self.siblings:
-            return f"{agree(waiting - 1, 'Both', f'All {waiting}')} waiting pods then fit."
-        is_freed = {move.node for move in plan.moves} == {*plan.nodes}
-        return f"This pod then fits {'there' if is_freed else best_names(plan.nodes)}."
-
-
-def _rival_sentences(plan: MovePlan, namespace: str) -> Iterator[str]:
-    if plan.included:
-        pods = format_count(len(plan.included), "other waiting pod")
-        yield f"That includes room for {pods}, which may be faster."
-    if plan.rivals:
-        yield rival_sentence(plan.rivals, namespace)
+        return Fix(edits, nodes=plan.nodes[:1], steps=steps(edits, pod, self.cluster))
 
 
 def rival_sentence(keys: Sequence[str], namespace: str) -> str:

@@ -1,5 +1,6 @@
 """The order of the fixes for a pod: those that keep its purpose come first."""
 
+from collections.abc import Iterable
 from itertools import islice
 from typing import Final, Self
 
@@ -38,6 +39,7 @@ from kschedx.fixes.edits.nodes import LabelNode, LabelNodes, RemoveTaint, Uncord
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.edits.resources import LowerPodRequest, LowerRequest
+from kschedx.fixes.edits.workloads import ReduceReplicas
 from kschedx.fixes.fix import Fix
 
 ROLLBACK_PLACE: Final = 2
@@ -69,18 +71,37 @@ def sort_key(fix: Fix) -> tuple[int, ...]:
     """Return the key by which replayed and manual fixes are listed. Equal ones keep their order."""
     approach = Approach.GIVE_UP if fix.approach is None else fix.approach
     moves = MovePod.code in fix.codes
-    is_partial = 0 < (fix.placed_count or 0) < (fix.waiting_count or 0)
+    # Preemption, or a node that shares one computer with the others, is no plain way out.
+    is_plain = solves_all(fix) and (moves or approach is not Approach.DISTURB)
     return (
         fix.extra,
         approach is Approach.LOSE_DATA,
-        fix.replayed and not (fix.complete or fix.targeted),
+        not (is_plain or (_repairs_cause(fix) and not fix.is_partial)),
         not fix.targeted,
         # A move with a price comes just after new nodes.
         min(approach, Approach.ADD_CAPACITY) if moves else approach,
         moves and approach is Approach.DISTURB,
         not fix.replayed,
-        *(() if fix.targeted else (is_partial, fix.cost, -(fix.placed_count or 0))),
+        *(() if fix.targeted else (fix.is_partial, fix.cost, -(fix.placed_count or 0))),
     )
+
+
+def solves_all(fix: Fix) -> bool:
+    """Return whether a fix is tested, and reaches the goal without giving up replicas."""
+    return fix.replayed and fix.complete and ReduceReplicas.code not in fix.codes
+
+
+def _repairs_cause(fix: Fix) -> bool:
+    """Return whether a fix mends the diagnosed fault, which no tested way round it replaces."""
+    is_mild = fix.approach is not None and fix.approach <= Approach.CORRECT
+    return is_mild or (fix.targeted and fix.approach is Approach.JOIN)
+
+
+def in_order(fixes: Iterable[Fix]) -> tuple[Fix, ...]:
+    """Sort the fixes. One that helps a part is kept only if none helps all."""
+    ordered = sorted(fixes, key=sort_key)
+    has_whole = any(solves_all(fix) and not fix.extra for fix in ordered)
+    return tuple(fix for fix in ordered if fix.extra or not (has_whole and fix.is_partial))
 
 
 class Order(Record):
@@ -125,6 +146,16 @@ class Order(Record):
     def approach(self, edits: Edits) -> Approach:
         """Return the approach of a set of edits, which is that of the edit that keeps the least."""
         return max(map(self._approach, edits))
+
+    def is_free(self, edits: Edits) -> bool:
+        """Return whether the edits only open nodes that stand empty, or have a misspelt label."""
+
+        def opens(edit: Edit) -> bool:
+            if not isinstance(edit, Uncordon) or edit.node in self.closed:
+                return edit.corrects
+            return all(is_one_per_node(each.pod) for each in self.cluster.nodes[edit.node].pods)
+
+        return all(map(opens, edits))
 
     def _approach(self, edit: Edit) -> Approach:
         if self._repairs(edit):

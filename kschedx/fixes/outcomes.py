@@ -1,16 +1,17 @@
 """The outcomes of edits for a pod's whole workload, as the simulator computes them."""
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.api.record import cached_property, replace
 from kschedx.api.work import Allowance, SearchKind
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.edits.edit import Edits, apply_all
+from kschedx.fixes.edits.edit import Edits, PodEdit, apply_all
 from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.fix import Fix, pods_to_recreate
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.course import Course
+from kschedx.simulate.course import Course, after_waiting
 from kschedx.simulate.end_state import pods_under, with_moves
 from kschedx.simulate.outcome import Outcome
+from kschedx.simulate.world import World
 
 
 class Outcomes:
@@ -26,11 +27,23 @@ class Outcomes:
         if (key := (pod.key, edits)) not in self._known:
             self._known[key] = None
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
-                course = self._course(edits, pod)
-                outcome = course.outcome(then_restart=bool(edits))
-                moved = [edit.pod for edit in edits if isinstance(edit, MovePod)]
-                self._known[key] = with_moves(outcome, moved, course.before)
+                self._known[key] = self.simulate(edits, pod)
         return self._known[key]
+
+    def simulate(self, edits: Edits, pod: Pod) -> Outcome:
+        """Like `of`, for a diagnosis, which the work limit never cuts short."""
+        course = self._course(edits, pod)
+        moved = [edit.pod for edit in edits if isinstance(edit, MovePod)]
+        return with_moves(course.outcome(then_restart=bool(edits)), moved, course.before)
+
+    def among_all(self, pod: Pod) -> Outcome | None:
+        """Return the outcome of waiting from one simulation, which all workloads share."""
+        course = Course.of(self.control_plane, self.cluster.snapshot, pod)
+        return course.outcome_in(self._all_waiting) if self._all_waiting else None
+
+    @cached_property
+    def _all_waiting(self) -> World | None:
+        return after_waiting(self.control_plane, self.cluster.snapshot)
 
     def tested(self, fix: Fix, pod: Pod) -> Fix:
         """Return the fix with its outcome."""
@@ -44,7 +57,8 @@ class Outcomes:
             item = item and edit.apply_to_workload(item)
         if item and stored and item.template != stored.template:
             cluster = cluster.without_objects(Pod, pods_to_recreate(edits, pod, self.cluster))
-        elif changed != pod:  # no controller makes the changed pods, so the user recreates them
+        elif changed != pod and not (item and any(isinstance(e, PodEdit) for e in edits)):
+            # No controller makes the changed pods, so the user recreates them.
             pods = (live.pod for live in pods_under(course.owner, course.before.store))
             own = (each for each in pods if each.key == pod.key or not each.spec.node_name)
             new = (apply_all(edits, _unscheduled(each), self.cluster)[0] for each in own)

@@ -1,18 +1,16 @@
-"""Fixes for one pending pod. Each set of edits is replayed as a scheduling attempt."""
+"""Fixes for one pending pod. Each set of edits is replayed, and then simulated."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
-from functools import cache, partial
+from functools import partial
 from itertools import islice
 from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, join_names
 from kschedx.api.work import detail_limit, limit_of_its_own
 from kschedx.cluster.attachments import unattachable_nodes
-from kschedx.cluster.claims import claim_name
 from kschedx.cluster.home import Home
 from kschedx.cluster.ownership import template_owner, waits_for
 from kschedx.cluster.pod_view import PodView
@@ -26,19 +24,19 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.claims import MovePodsWithoutClaims, pinning_claims
 from kschedx.fixes.edits.corrections import CorrectNodeLabel, CorrectTaint, CorrectValue
 from kschedx.fixes.edits.deletions import DeletePods, EndDeletion
-from kschedx.fixes.edits.edit import Approach, Edit, Edits, PodEdit, apply_all
+from kschedx.fixes.edits.edit import Approach, Edit, Edits, apply_all
 from kschedx.fixes.edits.nodes import LabelNode, Uncordon
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.edits.resources import LowerPodRequest, LowerRequest
 from kschedx.fixes.edits.workloads import ReduceReplicas, SetStrategy
 from kschedx.fixes.fix import Fix, Fixes, steps
-from kschedx.fixes.harm import harm, is_deep_cut, preemption_harm, reservation_harm
-from kschedx.fixes.move_fixes import MoveProblem, rival_sentence
-from kschedx.fixes.moves import takes_node
+from kschedx.fixes.harm import eviction_harm, harm, is_deep_cut, preemption_harm, reservation_harm
+from kschedx.fixes.move_fixes import MoveProblem
 from kschedx.fixes.new_nodes import copies_for
-from kschedx.fixes.node_counts import competitors, plan_nodes
+from kschedx.fixes.node_counts import competitors, count_placed, plan_nodes
 from kschedx.fixes.order import Order, sort_key
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.placing import quick_attempt
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 
@@ -67,16 +65,14 @@ class Hints(Record):
     """The sets of edits that target the diagnosed cause. They are tried and listed first."""
     allows: Callable[[Edits], bool] = lambda _: True
     """A function that says whether a set of edits is worth simulating."""
-    rolls_out: Callable[[Edits], bool | None] = lambda _: True
-    """Whether the workload's rollout completes with a set of edits; None if that is unknown."""
-    adds_node_for: Callable[[Pod], bool] = lambda _: False
-    """The function that says whether an autoscaler would add a node for a pod's replacement."""
     may_move: Callable[[PodView], bool] | None = None
     """The function that says whether a running pod may be moved; None to search for no moves."""
     never_met: frozenset[str] = frozenset()
     """The resources of which the pod requests more than any node that it may use could give."""
     anywhere: bool = False
     """Whether a fix may put the pod into pools that it is not meant for."""
+    outcomes: Outcomes | None = None
+    """What simulates each fix for the whole workload; None if the caller does that."""
 
 
 def fixes_for_pod(
@@ -89,15 +85,16 @@ def fixes_for_pod(
 ) -> Fixes:
     """Return the fixes for a pod that fits no node, in the order in which to try them.
 
-    If two fixes rank equally, the one that helps more pods of the same controller comes first. With
-    `thorough`, a second search adds more fixes.
+    Replays of this one pod propose them, and those that pass are simulated. With `thorough`, a
+    second search adds more fixes.
     """
     siblings = _siblings(attempt.pod.pod, cluster)
     problem = partial(_PodProblem, attempt, cluster, scheduler, siblings)
     limits = SearchLimits(max_fixes=_MAX_FIXES, max_per_kind=1)
     first = search(problem(hints), limits)
     if hints.may_move is not None:
-        first = MoveProblem(attempt, siblings, cluster, scheduler, hints.may_move).add_to(first)
+        moves = MoveProblem(attempt, siblings, cluster, scheduler, hints.may_move)
+        first = moves.add_to(first, hints.outcomes)
         first = replace(first, items=tuple(sorted(first.items, key=sort_key)))
     if not thorough:
         return replace(first, avoid=first.avoid[:_MAX_HARMFUL])
@@ -177,34 +174,36 @@ class _PodProblem(FixProblem[Trial]):
         return sort_key(fix)
 
     def replay(self, trial: Trial) -> Fix | None:
-        targeted = trial.edits in self.hints.first
-        fix = self._replay(trial.edits)
-        if fix is None and targeted and self.order.approach(trial.edits) <= Approach.JOIN:
-            fixes = map(self._replay, islice(self._completions(trial.edits), _MAX_COMPLETIONS))
+        edits, targeted = trial.edits, trial.edits in self.hints.first
+        fix, approach = self._replay(edits), self.order.approach(edits)
+        if fix is None and targeted and approach <= Approach.JOIN:
+            fixes = map(self._replay, islice(self._completions(edits), _MAX_COMPLETIONS))
             fix = next((candidate for candidate in fixes if candidate and not candidate.harm), None)
-        if fix is None and targeted and trial.edits[0].code == CorrectValue.code:
-            fix = self._with_nodes(trial.edits) or self._correction_without_node(trial.edits)
-        return fix and replace(fix, targeted=targeted)
+        is_typo = targeted and edits[0].code == CorrectValue.code
+        if is_typo if fix is None else (fix.is_partial and approach <= Approach.JOIN):
+            fix = self._with_nodes(fix.edits if fix else edits, approach) or fix
+        if fix is None and is_typo:
+            fix = self._correction_without_node(edits)
+        return fix and replace(fix, targeted=targeted or self.order.is_free(edits))
 
-    def _with_nodes(self, edits: Edits) -> Fix | None:
-        """Return a correction that places the pod, with new nodes for its siblings."""
+    def _with_nodes(self, edits: Edits, approach: Approach) -> Fix | None:
+        """Return a repair that places the pod, with new nodes for the rest of its workload."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         node = next(copies_for(cluster.view(pod), Home(pod, cluster)), None)
-        if node is None or not self.siblings or self.schedule(edits) is None:
+        if node is None or node.differences or not self.hints.allows((*edits, node)):
             return None
-        fix = Fix((*edits, node), nodes=(node.name,))
-        works = self.hints.allows(fix.edits)
-        return fix if works and self.hints.rolls_out(self._for_all_waiting(fix)[0].edits) else None
+        fix = self.schedule(edits) if self.siblings else None
+        fix = fix and self._tested(replace(fix, edits=(*edits, node), approach=approach))
+        return fix if fix and fix.complete else None
 
     def _correction_without_node(self, edits: Edits) -> Fix:
         """Return a correction that is right, although the replay then places no pod."""
         pod, cluster = apply_all(edits, self.pod, self.cluster)
         attempt = self.scheduler.attempt(cluster.view(pod), cluster)
         if attempt.held is None and attempt.outcome > NOT_CHECKED:
-            effect = "This alone is not enough: the replay finds no node for the pod."
-            return Fix(edits, complete=False, effects=(effect,))
-        effect = "Whether the pod then gets a node was not checked."
-        return Fix(edits, "not replayed", complete=False, replayed=False, effects=(effect,))
+            return self._tested(Fix(edits, "no node found", complete=False))
+        note = "Whether the pod then gets a node was not checked."
+        return Fix(edits, "not replayed", complete=False, replayed=False, effects=(), notes=(note,))
 
     def _completions(self, edits: Edits) -> Iterator[Edits]:
         """Yield a correction with a second step, such as a toleration, for the next rejection."""
@@ -215,10 +214,9 @@ class _PodProblem(FixProblem[Trial]):
             yield from filter(self.hints.allows, ((*edits, *each) for each in more))
 
     def _replay(self, edits: Edits) -> Fix | None:
-        if isinstance(edits[0], ReduceReplicas):  # the pod needs no node: it is deleted
-            fewer = Fix(edits, harm=harm(edits, self.pod, self.cluster))
-            return fewer if self.hints.rolls_out(edits) is not False else None
-        fix = self._without_needless_step(edits)
+        # With fewer replicas, the pod needs no node: it is deleted.
+        fewer = isinstance(edits[0], ReduceReplicas)
+        fix = Fix(edits) if fewer else self._without_needless_step(edits)
         if fix is None:
             return None
         if len(more := self._with_more_uncordons(fix.edits)) > len(fix.edits):
@@ -232,16 +230,29 @@ class _PodProblem(FixProblem[Trial]):
         if DeletePods.code in fix.codes:
             return None  # the search for moves does that with care
         if forced:
-            price = "That is less than half of its request, so it may run slowly or fail."
-            fix = replace(fix, prices=(*fix.prices, price))
-        changes_template = any(isinstance(edit, PodEdit) for edit in fix.edits)
-        works = self.hints.rolls_out(fix.edits) if changes_template else True
-        if works is False and (strategy := self._strategy_for(fix.edits)):
-            fix = replace(fix, edits=(*fix.edits, strategy))
-            works = self.hints.rolls_out(fix.edits)
-        if works is None:
-            return replace(fix, complete=False)
-        return fix if works else None
+            note = "That is less than half of its request, so it may run slowly or fail."
+            fix = replace(fix, notes=(note,))
+        tested = self._tested(fix)
+        if not tested.complete and (strategy := self._strategy_for(fix.edits)):
+            leaner = self._tested(replace(fix, edits=(*fix.edits, strategy)))
+            tested = leaner if leaner.complete else tested
+        return self._judged(tested)
+
+    def _tested(self, fix: Fix) -> Fix:
+        """Return the fix with as many new nodes as all waiting pods need, and with its outcome."""
+        if AddNode.code in fix.codes:
+            fix = self._for_all_waiting(fix)
+        return self.hints.outcomes.tested(fix, self.pod) if self.hints.outcomes else fix
+
+    def _judged(self, fix: Fix) -> Fix | None:
+        """Return a simulated fix with the harm in its outcome; None if it gets no pod further."""
+        outcome = fix.outcome
+        if outcome is None:
+            return fix
+        if fix.is_partial and not outcome.best.placed:
+            return None
+        harm_in = partial(eviction_harm, fix.edits, outcome, self.cluster)
+        return fix.with_harm(harm_in, self.pod.namespace)
 
     def _without_needless_step(self, edits: Edits) -> Fix | None:
         """Schedule the pod with the edits, and then without each of them that it does not need."""
@@ -262,13 +273,18 @@ class _PodProblem(FixProblem[Trial]):
             for name, trace in self.attempt.traces.items()
             if name != first.node and name not in self.order.closed and only_cordoned(trace)
         )
+        pods = [self.attempt.pod, *map(self.cluster.view, self.siblings)]
+
+        def count(uncordons: Edits) -> int:
+            cluster = apply_all(uncordons, self.pod, self.cluster)[1]
+            return count_placed(pods, cluster, self.scheduler) or 0
+
         placed = 0
         for name in islice(cordoned, min(len(self.siblings), _MAX_UNCORDONS)):
-            placed = placed or self._count_placed(edits) or 0
-            more = (*edits, Uncordon(name))
-            if placed > len(self.siblings) or (count := self._count_placed(more) or 0) <= placed:
+            placed, more = placed or count(edits), (*edits, Uncordon(name))
+            if placed == len(pods) or (higher := count(more)) <= placed:
                 break
-            edits, placed = more, count
+            edits, placed = more, higher
         return edits
 
     def _is_forced_cut(self, edit: Edit) -> bool:
@@ -326,29 +342,18 @@ class _PodProblem(FixProblem[Trial]):
             return None
         if self.pod.key in stopped_with((each.key for each in best.victims), cluster.snapshot):
             return None
-        evicts = tuple(victim.key for victim in best.victims)
+        fix = Fix(edits, nodes=(best.node,), evicts=tuple(victim.key for victim in best.victims))
         if not raised:  # its priority was given to it on purpose
-            return Fix(edits, nodes=(best.node,), evicts=evicts)
-        after = cluster.without_pods(evicts)
-        after = self.scheduler.bind(cluster.view(pod), after, best.node)
-        get_nodes = cache(partial(self._get_nodes, [each.pod for each in best.victims], after))
-        harm_in = partial(preemption_harm, self.pod, cluster, best, get_nodes)
-        if (judged := Fix(edits).with_harm(harm_in, self.pod.namespace)).harm:
-            return judged
-        moved = agree(len(evicts), "pod gets another node", "pods get other nodes")
-        return Fix(edits, nodes=(best.node,), evicts=evicts, prices=(f"The evicted {moved}.",))
+            return fix
+        return fix.with_harm(partial(preemption_harm, self.pod, cluster, best), self.pod.namespace)
 
-    def _get_nodes(
-        self, pods: Sequence[Pod], cluster: ClusterView, *, autoscaled: bool = True
-    ) -> bool:
-        """Return whether each pod's replacement fits a node, or gets one from an autoscaler."""
+    def _get_nodes(self, pods: Sequence[Pod], cluster: ClusterView) -> bool:
+        """Return whether each pod's replacement fits a node."""
         for pod in pods:
             view, cluster = cluster.with_replacement(pod)
-            winners = self._attempt(view, cluster).winners
-            if winners:
-                cluster = self.scheduler.bind(view, cluster, winners[0])
-            elif not (autoscaled and self.hints.adds_node_for(pod)):
+            if not (winners := self._attempt(view, cluster).winners):
                 return False
+            cluster = self.scheduler.bind(view, cluster, winners[0])
         return True
 
     def _adds_useless_node(self, edits: Edits, after: ClusterView) -> bool:
@@ -400,79 +405,20 @@ class _PodProblem(FixProblem[Trial]):
             return edit
         if not all(pod.metadata.controller for pod in pods):
             return None
-        if self._get_nodes(pods, placed, autoscaled=False):
+        if self._get_nodes(pods, placed):
             return edit
         claims = tuple(claim for pod in pods for claim in pinning_claims(pod, self.cluster))
         move = MovePodsWithoutClaims.of(edit.node, edit.pods, claims, self.cluster)
         after = move.recreate_claims(placed).without_pods([self.pod.key])
         order = sorted([*pods, self.pod], key=lambda pod: waits_for(pod, self.pod, after.snapshot))
-        return move if claims and self._get_nodes(order, after, autoscaled=False) else None
+        return move if claims and self._get_nodes(order, after) else None
 
     def describe(self, fix: Fix) -> Fix:
-        is_typo = fix.edits[0].code == CorrectValue.code and fix.codes[-1] == AddNode.code
-        fix = replace(fix, approach=self.order.approach(fix.edits[:1] if is_typo else fix.edits))
-        if isinstance(fix.edits[0], ReduceReplicas):
-            fix = replace(fix, result="this removes only the pods that wait")
-        elif not fix.nodes:
-            fix = replace(fix, result="no node found")
-        else:
-            fix = self._with_result(fix)
-        return replace(fix, steps=steps(fix.edits, self.pod, self.cluster))
+        approach = self.order.approach(fix.edits) if fix.approach is None else fix.approach
+        return replace(fix, approach=approach, steps=steps(fix.edits, self.pod, self.cluster))
 
-    def _with_result(self, fix: Fix) -> Fix:
-        """Return the fix with the nodes that the pod gets, and the number of pods that it helps."""
-        new = {edit.name for edit in fix.edits if isinstance(edit, AddNode)}
-        nodes = ["the new node" if name in new else name for name in fix.nodes]
-        result = f"fits {join_names(nodes, 'or')}"
-        owner, waiting = self.pod.metadata.controller, len(self.siblings) + 1
-        placed: int | None = None
-        if new:
-            fix, placed = self._for_all_waiting(fix)
-        elif self.siblings and not fix.evicts:
-            placed = self._count_placed(fix.edits)
-        if self.siblings and placed is None and not fix.is_estimate:
-            fix = replace(fix, uncounted_pods=waiting)
-        elif owner is not None and placed is not None and waiting > self._fit_already + 1:
-            waiting, placed = waiting - self._fit_already, max(placed - self._fit_already, 1)
-            every = {2: "both"}.get(waiting, f"all {waiting}")
-            count = every if placed == waiting else f"{placed} of the {waiting}"
-            fix = replace(fix, waiting_count=waiting, placed_count=placed, result_for_one=result)
-            result += f" ({count} waiting pods of {owner.kind} {owner.name})"
-            is_minor = placed < waiting and Home(self.pod, self.cluster).speaks_of_pools
-            if is_minor and Uncordon.code in fix.codes:  # the pool lacks more than these nodes
-                fix = replace(fix, approach=Approach.ADD_CAPACITY)
-        if rivals := self._rivals(fix):
-            fix = replace(fix, prices=(*fix.prices, rival_sentence(rivals, self.pod.namespace)))
-        if not fix.complete:
-            result += (
-                "; not checked: whether the rollout completes. It replaces many pods, so test the "
-                "changed manifest first with kschedx simulate-upgrade --to FILE"
-            )
-        return replace(fix, result=result)
-
-    def _rivals(self, fix: Fix) -> list[str]:
-        """Return other waiting pods that may get the only node which the fix uncordons first."""
-        is_only_node = len(fix.nodes) == 1 and not (fix.other_nodes or fix.evicts)
-        can_check = Ability.FILTER_NODE in self.scheduler.abilities
-        if Uncordon.code not in fix.codes or not (is_only_node and can_check):
-            return []
-        pod, cluster = apply_all(fix.edits, self.pod, self.cluster)
-        node, view = cluster.nodes[fix.nodes[0]], cluster.view(pod)
-        alike = {self.pod.key, *(each.key for each in self.siblings)}
-        others = (each for key, each in cluster.waiting.items() if key not in alike)
-        return [
-            each.key
-            for each in others
-            if each.priority >= view.priority
-            and not node.with_pod(each).has_room_for(view)
-            and takes_node(each, node, cluster, self.cluster, self.scheduler)
-        ]
-
-    def _for_all_waiting(self, fix: Fix) -> tuple[Fix, int | None]:
-        """Let a fix add as many nodes as all pods need that wait for such a node.
-
-        Also return how many pods of the same controller then get a node; None for an estimate.
-        """
+    def _for_all_waiting(self, fix: Fix) -> Fix:
+        """Let a fix add as many nodes as all pods need that wait for such a node."""
         node = next(edit for edit in fix.edits if isinstance(edit, AddNode))
         others = tuple(edit for edit in fix.edits if edit is not node)
         _, cluster = apply_all(others, self.pod, self.cluster)
@@ -480,58 +426,12 @@ class _PodProblem(FixProblem[Trial]):
         pods = list(map(cluster.view, changed))
         rivals = competitors(node, pods, cluster, self.scheduler)
         if not (rivals or self.siblings):
-            return fix, 1
+            return fix
         plan = plan_nodes(node, [*pods, *rivals], cluster, self.scheduler)
         place = fix.edits.index(node)
-        fix = replace(
-            fix,
-            edits=(*others[:place], *plan.edits, *others[place:]),
-            other_placed_count=sum(pod.key in plan.placed for pod in rivals),
-            is_estimate=plan.is_estimate,
-        )
+        edits = (*others[:place], *plan.edits, *others[place:])
         if plan.is_estimate:
-            return replace(fix, uncounted_pods=len(plan.placed)), None
-        return fix, sum(pod.key in plan.placed for pod in pods)
-
-    @cached_property
-    def _fit_already(self) -> int:
-        """The number of waiting siblings that get a node without any fix."""
-        return 0 if self._are_alike else self._count_placed(()) or 0
-
-    @cached_property
-    def _are_alike(self) -> bool:
-        """Whether no sibling can fit once one of them does not."""
-        if self.pod.spec.resource_claims or any(
-            claim_name(self.pod, v) for v in self.pod.spec.volumes
-        ):
-            return False
-
-        def rules(pod: Pod) -> object:
-            resources = [each.resources for each in pod.spec.containers]
-            return resources, replace(pod.spec, containers=(), init_containers=(), volumes=())
-
-        pod_rules = rules(self.pod)
-        return all(rules(each) == pod_rules for each in self.siblings)
-
-    def _count_placed(self, edits: Edits) -> int | None:
-        """Count the pending pods of the same controller that get a node after the edits.
-
-        The pod being fixed is included, and is scheduled first. Return None if there are too many.
-        """
-        cluster, is_enough = self.cluster, detail_limit()
-        for edit in edits:
-            _, cluster = edit.apply(self.pod, cluster)
-        placed = 0
-        for pod in (self.pod, *self.siblings):
-            if is_enough():
-                return None
-            for edit in edits:
-                pod = edit.apply(pod, self.cluster)[0]
-            view = cluster.view(pod)
-            winners = self._attempt(view, cluster).winners
-            if winners:
-                placed += 1
-                cluster = self.scheduler.bind(view, cluster, winners[0])
-            elif self._are_alike:
-                break
-        return placed
+            count = len(plan.placed)
+            note = f"That number is an estimate from the requests of {count} waiting pods."
+            return replace(fix, edits=edits, is_estimate=True, notes=(*fix.notes, note))
+        return replace(fix, edits=edits)

@@ -6,6 +6,7 @@ from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.words import (
+    MAX_NAMES_LISTED,
     agree,
     as_sentence,
     begin_sentence,
@@ -14,6 +15,8 @@ from kschedx.api.words import (
     join_names,
     noun_and_names,
 )
+from kschedx.cluster.ownership import workload_kind
+from kschedx.cluster.references import ObjectName
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.prices import Dip, group_clause
 from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome, Stop, StopCode
@@ -55,7 +58,8 @@ def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str
     growth, stop = _growth(outcome, "then adds"), outcome.stop
     start = action.value if action is Action.NEW_ROLLOUT else ""
     then = "" if growth else " then"
-    if outcome.replaces_pods and not (stop and outcome.reaches_goal and outcome.waiting):
+    rolls = outcome.replaces_pods or action is Action.ROLLBACK
+    if rolls and not (stop and outcome.reaches_goal and outcome.waiting):
         end = "completes"
         if stop is not None:
             count = f"{outcome.ready} of {outcome.wanted} new pods Ready"
@@ -63,7 +67,7 @@ def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str
         if start and not growth:
             return f"{start}, which {end}"
         clause = f"{Action.FIX.value if start else action.value}{then} {end}"
-    elif outcome.placed < outcome.waiting:
+    elif outcome.placed < outcome.waiting or not (outcome.reaches_goal or outcome.waiting):
         fit = agree(outcome.placed, "fits", "fit")
         clause = f"{_share(outcome)}{then} {fit}" if outcome.placed else "this alone is not enough"
     elif others := len(outcome.others_placed):
@@ -78,6 +82,7 @@ def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str
         clause = f"the pod{then} fits without an eviction"
     else:
         clause = f"the pod then fits {where}" if where and not growth else ""
+        clause = "the pod then fits" if clause and start else clause
     *first, last = filter(None, (start, growth, clause)) if start or growth else [clause]
     return f"{', '.join(first)}, and {last}" if first else last
 
@@ -119,10 +124,10 @@ def _rest(outcome: Outcome, words: Wording) -> Iterator[str]:
         yield f"That is if Pending pod {words.name(rivals[0])}{others} takes the room first."
     elif outcome.best.reaches_goal:
         yield "In another order of events, all pods get a node."
+    elif stop.pod and workload_kind(outcome.workload.kind).has_ordinals:
+        yield f"Then {_obstacle(stop, words.name(stop.pod))}."
     elif stop.code is not StopCode.NO_NODE or outcome.replaces_pods or not outcome.placed:
-        is_named = stop.pod and words.pod.name.rpartition("-")[2].isdigit()
-        name = words.name(stop.pod) if is_named else "the next pod"
-        yield f"Then {_obstacle(stop, name)}."
+        yield f"Then {_obstacle(stop, 'the next pod' if outcome.nodes else 'the pod')}."
 
 
 def _obstacle(stop: Stop, pod: str) -> str:
@@ -157,7 +162,9 @@ def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str
     if not lost:
         return
     victims = few_names([_victims(each, words) for each in lost])
-    if len(lost) > 1 and len(outcome.victims) > len(lost):
+    if lost[1:] and all(each.workload.kind == BARE_POD for each in lost):
+        victims = f"pods {words.names(outcome.victims)}"
+    elif len(lost) > MAX_NAMES_LISTED:
         victims = f"{len(outcome.victims)} pods: {victims}"
     if action is Action.WAIT:
         priorities = {each.priority for each in lost}
@@ -166,8 +173,8 @@ def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str
         yield f"The scheduler would evict {victims} ({priority}) from {nodes}."
     else:
         yield f"It then evicts {victims}."
-    if outcome.best.victims and outcome.best.preempted != lost:
-        yield f"It may choose {few_names([_victims(e, words) for e in outcome.best.preempted])}."
+    if others := [_pods_of(each, words) for each in outcome.evicted_instead]:
+        yield f"It may evict {few_names(others, 'or')} instead."
     if broken := [words.name(key) for key in outcome.broken_budgets]:
         yield f"That breaks disruption {noun_and_names('budget', broken)}."
     elif not snapshot.read(PodDisruptionBudget):
@@ -190,7 +197,9 @@ def _replacements(outcome: Outcome, words: Wording) -> Iterator[str]:
         some = agree(count, "the evicted pod", f"{pending} of them")
         some = "they" if pending == count > 1 and not bare else some
         yield begin_sentence(f"{some} then {agree(pending, 'fits', 'fit')} no node")
-    elif count and all(each.returning is not None for each in lost) and not bare:
+    elif any(each.returning is None for each in lost):
+        yield "Not checked: whether the evicted pods come back."
+    elif count and not bare:
         yield f"The evicted {agree(count, 'pod gets another node', 'pods get other nodes')}."
 
 
@@ -201,5 +210,14 @@ def _victims(lost: Evictions, words: Wording) -> str:
     count = agree(len(lost.pods), "a pod", f"{len(lost.pods)} pods")
     if len(lost.pods) == lost.of:
         count = agree(lost.of, "the only pod", f"{_all(lost.of)} pods")
-    name = words.name(f"{lost.workload.namespace}/{lost.workload.name}")
-    return f"{count} of {lost.workload.kind} {name}"
+    return f"{count} of {_workload(lost.workload, words)}"
+
+
+def _workload(name: ObjectName, words: Wording) -> str:
+    return f"{name.kind} {words.name(f'{name.namespace}/{name.name}')}"
+
+
+def _pods_of(name: ObjectName, words: Wording) -> str:
+    if name.kind == BARE_POD:
+        return f"pod {words.name(f'{name.namespace}/{name.name}')}"
+    return f"pods of {_workload(name, words)}"

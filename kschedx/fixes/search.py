@@ -105,7 +105,7 @@ def search(problem: FixProblem[T], limits: SearchLimits, known: Sequence[Fix] = 
                 kept = harmful if outcome.harm else fixes
                 if not _is_redundant(outcome, kept, limits):
                     kept.append(outcome)
-            if len(fixes) >= limits.max_fixes:
+            if sum(not fix.is_partial for fix in fixes) >= limits.max_fixes:
                 break
             if not known and any(map(problem.is_first, fixes)):
                 allowance.end_if_late()

@@ -7,10 +7,10 @@ from typing import Final, Self
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import Record, replace
-from kschedx.api.work import stop_if_out_of_work
+from kschedx.api.work import detail_limit, stop_if_out_of_work
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
-from kschedx.cluster.ownership import Owner, rollable_owner
+from kschedx.cluster.ownership import Owner, owner_of, rollable_owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
@@ -23,6 +23,10 @@ from kschedx.simulate.outcome import BARE_POD, Outcome, Stop, StopCode
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
+
+_LACKS: Final = (StopCode.NO_NODE, StopCode.REFUSED, StopCode.CANNOT_START)
+_SHARE_OF_WAITING: Final = 2
+"""The work for the outcomes of all waiting pods, as a multiple of that for one detail."""
 
 
 class Course(Record):
@@ -42,7 +46,9 @@ class Course(Record):
         before, item = control_plane.initial_state(snapshot), rollable_owner(pod, snapshot)
         if item is not None and not (why_not_simulated(item) or snapshot.unknown):
             return cls(control_plane, before, snapshot, Owner.of(item), item)
-        owner = before.store.pods[pod.key].owner or Owner(BARE_POD, pod.namespace, pod.name)
+        live = before.store.pods.get(pod.key)
+        owner = live.owner if live else owner_of(pod.metadata)
+        owner = owner or Owner(BARE_POD, pod.namespace, pod.name)
         top = before.store.top_owner(owner)
         is_operated = top != owner and before.store.workloads[top].members
         return cls(control_plane, before, snapshot, top if is_operated else owner)
@@ -56,6 +62,13 @@ class Course(Record):
         if then_restart and outcome.stop is None and outcome.reaches_goal:
             return replace(outcome, next_rollout=self._restart(simulation))
         return outcome
+
+    def outcome_in(self, world: World) -> Outcome:
+        """Return the outcome in a simulation that has ended."""
+        waiting = filter(None, map(world.store.pods.get, world.cluster.waiting))
+        replacements = (live for live in waiting if not world.initial.has(live))
+        mark_unknown_scale_ups(world, [*pods_under(self.owner, world.store), *replacements])
+        return read_outcome(world, self.owner, self.before)
 
     def _other_outcomes(self, first: Outcome, choices: Choices) -> Iterator[Outcome]:
         for other in choices.with_other_winners():
@@ -78,9 +91,7 @@ class Course(Record):
         simulation.start(is_late)
         simulation.apply_workloads([self.item] if self.item else [])
         simulation.run(partial(end.check, world))
-        if not end.reached:
-            mark_unknown_scale_ups(world, pods_under(self.owner, world.store))
-        outcome = read_outcome(world, self.owner, self.before)
+        outcome = self.outcome_in(world)
         if end.reached:
             outcome = replace(outcome, ready=outcome.wanted, placed=outcome.waiting, stop=None)
         return simulation, outcome
@@ -92,13 +103,18 @@ class Course(Record):
             return None
         simulation.apply_workloads([with_restart_annotation(item)])
         simulation.run(_first_pod_is_ready(world, self.owner))
-        mark_unknown_scale_ups(world, pods_under(self.owner, world.store))
-        after = read_outcome(world, self.owner)
+        after = self.outcome_in(world)
         is_stuck = after.stop is not None and after.stop.code in _LACKS
         return after.stop if is_stuck and not (after.ready or after.not_checked) else None
 
 
-_LACKS: Final = (StopCode.NO_NODE, StopCode.REFUSED, StopCode.CANNOT_START)
+def after_waiting(control_plane: ControlPlane, snapshot: Snapshot) -> World | None:
+    """Return the cluster once nothing changes any more; None if that is too much work."""
+    simulation = Simulation(World(control_plane.without_ties, snapshot, Timing()))
+    is_enough = detail_limit(_SHARE_OF_WAITING)
+    simulation.start()
+    simulation.run(is_enough)
+    return None if is_enough() else simulation.world
 
 
 def _first_pod_is_ready(world: World, owner: Owner) -> Callable[[], bool]:

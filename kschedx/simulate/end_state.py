@@ -44,7 +44,7 @@ class _EndState(Record, dict=True):
     def outcome(self) -> Outcome:
         first = pods_under(self.owner, self.before.store)
         with_node = [live for live in first if live.node]
-        waiting = max(len(first), self._wanted) - len(with_node)
+        waiting = min(max(len(first), self._wanted) - len(with_node), self._wanted_before)
         lacking = max(len(self._pods), self._wanted) - sum(bool(live.node) for live in self._pods)
         # A pod that a lower number of replicas removes gets no node, and lacks none.
         waiting -= min(waiting, max(0, self._wanted_before - self._wanted))
@@ -60,6 +60,7 @@ class _EndState(Record, dict=True):
             stop=self._stop(),
             added_nodes=tuple(self._added_nodes()),
             evictions=tuple(self._evictions()),
+            evicted_instead=self._evicted_instead(),
             broken_budgets=self._broken_budgets(),
             others_placed=tuple(self._others_placed()),
             assumptions=tuple(self._controller.update_assumptions()) if self._controller else (),
@@ -179,8 +180,17 @@ class _EndState(Record, dict=True):
     def _evictions(self) -> Iterator[Evictions]:
         for owner, lost in _by_workload(self._victims, self.before).items():
             lacks = max(0, lost.of - _count_with_node(owner, self.world.store))
-            is_known = owner.kind == BARE_POD or self.world.simulates(owner)
+            keys = (live.key for live in pods_under(owner, self.world.store))
+            is_known = owner.kind == BARE_POD or (
+                self.world.simulates(owner) and self.world.not_checked.keys().isdisjoint(keys)
+            )
             yield replace(lost, returning=max(0, len(lost.pods) - lacks) if is_known else None)
+
+    def _evicted_instead(self) -> tuple[ObjectName, ...]:
+        keys = {key for event in self._preemptions for key in event.facts["equals"]}
+        pods = filter(None, map(self.before.store.pods.get, keys))
+        groups, taken = (_by_workload(each, self.before) for each in (pods, self._victims))
+        return tuple(sorted(groups[owner].workload for owner in groups.keys() - taken.keys()))
 
     def _broken_budgets(self) -> tuple[str, ...]:
         """Return the budgets that lack too many pods at some time.

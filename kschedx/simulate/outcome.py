@@ -57,7 +57,7 @@ class Evictions(Record):
     of: int
     """The number of the workload's pods that had a node before."""
     returning: int | None
-    """The number of their replacements that get a node; null if its controller is not known."""
+    """The number of their replacements that get a node; null if that is not known."""
     priority: int = 0
     """The highest priority among the pods."""
     is_move: bool = False
@@ -86,6 +86,8 @@ class Outcome(Record):
     added_nodes: tuple[PoolGrowth, ...] = ()
     """The nodes that autoscalers add, and that the workload's or the evicted pods get."""
     evictions: tuple[Evictions, ...] = ()
+    evicted_instead: tuple[ObjectName, ...] = ()
+    """Further workloads whose pods the scheduler may choose as victims instead."""
     broken_budgets: tuple[str, ...] = ()
     """The PodDisruptionBudgets that the evictions violate, as "namespace/name"."""
     others_placed: tuple[str, ...] = ()
@@ -128,7 +130,11 @@ class Outcome(Record):
     @classmethod
     def worst_of(cls, outcomes: Iterable[Outcome]) -> Outcome:
         """Return the worst of the ends that Kubernetes allows, with the best if that differs."""
-        worst, *others = sorted(outcomes, key=_progress)
+        worst, *others = ends = sorted(outcomes, key=_progress)
+        lost = {each.workload for end in ends for each in end.preempted}
+        possible = lost.union(*(end.evicted_instead for end in ends))
+        certain = {each.workload for each in worst.preempted}
+        worst = replace(worst, evicted_instead=tuple(sorted(possible - certain)))
         differs = others and _progress(others[-1]) != _progress(worst)
         return replace(worst, otherwise=others[-1]) if differs else worst
 

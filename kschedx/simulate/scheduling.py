@@ -213,11 +213,14 @@ def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None
     candidate = preemption.candidates[node]
     victims = tuple(victim.key for victim in candidate.victims)
     budgets = sorted({budget for broken in candidate.violated.values() for budget in broken})
+    ties = (preemption.candidates[name] for name in preemption.nominated)
+    equals = {pod.key for each in ties for pod in (*each.victims, *each.equivalent_pods)}
     world.record(
         "preempts",
         live,
         node,
         victims=victims,
+        equals=frozenset(equals),
         violations=candidate.violations,
         budgets=tuple(budgets),
     )

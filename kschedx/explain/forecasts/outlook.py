@@ -12,7 +12,6 @@ from kschedx.api.words import (
     best_names,
     few_names,
     format_count,
-    noun_and_names,
 )
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.needs import Need, NeedKind
@@ -20,18 +19,18 @@ from kschedx.engine.causes.devices import NoDevices
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.what_if import (
     ByHand,
-    PreemptionSummary,
     PreemptionVerdict,
     may_recover,
 )
 from kschedx.explain.rejections.blockers import is_cordon
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.situation import Situation
+from kschedx.fixes.edits.edit import Wording
+from kschedx.fixes.promises import Action, promise
 from kschedx.snapshot.unknown_fields import PRIORITY
 
 NOTHING_HELPS: Final = "Kubernetes does not solve this by itself, and preemption cannot help."
 HAS_A_NODE: Final = "Preemption cannot help, because the pod has a node."
-_MAX_WORDS: Final = 25
 
 
 def controller_need(evidence: Evidence, *objects: Object, certain: bool = False) -> Need:
@@ -57,18 +56,21 @@ def default_outlook(
     the nodes. Set `with_autoscaler` to false if the caller has already described the autoscaler's
     reaction.
     """
-    preemption, scale_up = evidence.preemption, evidence.scale_up
-    if preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
-        is_due = evidence.pod.metadata.uid and not evidence.pod.status.nominated_node_name
-        yield f"Preemption can solve this{', and has not started yet' if is_due else ''}."
-        yield from _evictions(preemption, evidence)
+    scale_up, outcome = evidence.scale_up, evidence.waiting_outcome
+    words = Wording(evidence.pod, evidence.cluster, evidence.pod.namespace)
+    is_known = outcome is not None and not outcome.not_checked
+    promised = list(promise(outcome, words, Action.WAIT)) if outcome and is_known else []
+    if eviction := _would_evict(evidence):
+        yield from promised or [eviction]
         return
     autoscaler = ""
     if with_autoscaler and scale_up is not None and scale_up.headline:
         autoscaler = f"{scale_up.message if scale_up.adds else scale_up.headline}."
     no_preemption = no_preemption or why_no_preemption(evidence)
     if evidence.gets_new_node:
-        sentences = ["Waiting should help.", autoscaler, no_preemption]
+        sentences = [*(promised or ["Waiting may help."]), autoscaler, no_preemption]
+    elif promised and outcome and outcome.best.placed and outcome.waiting > 1:
+        sentences = [*promised, no_preemption, autoscaler]
     elif scale_up is not None and scale_up.retries:
         again = f"Waiting may help, as {scale_up.autoscaler} tries again."
         sentences = [autoscaler, again, no_preemption]
@@ -81,11 +83,11 @@ def default_outlook(
 
 def on_preemption(evidence: Evidence) -> Iterator[str]:
     """Yield the part of an outlook that does not depend on whether waiting helps."""
-    preemption, scale_up = evidence.preemption, evidence.scale_up
+    scale_up = evidence.scale_up
     if evidence.pod.spec.node_name:
         yield HAS_A_NODE
-    elif preemption is not None and preemption.verdict is PreemptionVerdict.WOULD_EVICT:
-        yield from _evictions(preemption, evidence)
+    elif eviction := _would_evict(evidence):
+        yield eviction
     elif evidence.attempt.winners:
         yield "It needs no preemption."
     elif evidence.subject is None:
@@ -141,33 +143,13 @@ def _what_it_waits_for(evidence: Evidence) -> str:
     return f"It waits until {' or '.join(events)}." if events else ""
 
 
-def _evictions(preemption: PreemptionSummary, evidence: Evidence) -> Iterator[str]:
-    node, *ties = preemption.nodes
-    victims = preemption.victims
-    priorities = {victim.pod.priority for victim in victims}
-    priority = f"priority {max(priorities)}{' or lower' if len(priorities) > 1 else ''}"
-    names = name_pods((victim.pod.key for victim in victims), evidence)
-    evict = f"The scheduler would evict {names} ({priority}) from {node}"
-    if ties:
-        evict += f", or similar pods from {ties[0] if len(ties) == 1 else 'another node'}"
-    elif preemption.equals:
-        evict += ", or similar pods there"
-    broken = sorted({evidence.name(key) for victim in victims for key in victim.budgets_violated})
-    budget = "breaks no disruption budget"
-    if broken:
-        budget = f"breaks disruption {noun_and_names('budget', broken)}"
-    elif not preemption.budgets_read:
-        budget = "was not checked against disruption budgets"
-    lost = [evidence.name(v.pod.key) for v in victims if not v.pod.owner and not v.terminating]
-    has = agree(len(lost), "has", "have")
-    loss = f"{few_names(lost)} {has} no controller and would not come back" if lost else ""
-    if len(f"{evict}, which {budget}".split()) <= _MAX_WORDS:
-        yield f"{evict}, which {budget}."
-        if loss:
-            yield f"{loss}."
-    else:
-        yield f"{evict}."
-        yield f"That {budget}{f', and {loss}' if loss else ''}."
+def _would_evict(evidence: Evidence) -> str:
+    """Return a sentence on the dry run of preemption for this one pod; empty if it fails."""
+    preemption = evidence.preemption
+    if preemption is None or preemption.verdict is not PreemptionVerdict.WOULD_EVICT:
+        return ""
+    names = name_pods((victim.pod.key for victim in preemption.victims), evidence)
+    return f"For this pod, the scheduler would evict {names} from {preemption.nodes[0]}."
 
 
 def why_no_preemption(evidence: Evidence) -> str:

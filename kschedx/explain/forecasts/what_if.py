@@ -12,8 +12,9 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record, field
 from kschedx.api.words import agree, format_count, join_names
+from kschedx.api.workloads.workload import REVISION_LABEL
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.ownership import owner_of, pods_of, rollable_owner
+from kschedx.cluster.ownership import ordinal, owner_of, pods_of, rollable_owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import ObjectName, PodReference, TerminatingPod
 from kschedx.cluster.views import ClusterView
@@ -26,9 +27,13 @@ from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.engine.traces import Traces
 from kschedx.fixes.candidates import affinity_partners, nodes_without_partner
 from kschedx.fixes.commands import kschedx
-from kschedx.fixes.edits.deletions import DeletePods
+from kschedx.fixes.edits.deletions import DeletePods, RecreatePods
+from kschedx.fixes.edits.edit import Edits
+from kschedx.fixes.edits.workloads import LowerPartition
 from kschedx.fixes.fix import Fixes
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.pods import deletion_that_helps
+from kschedx.snapshot.snapshot import key_of
 
 
 class PreemptionVerdict(enum.StrEnum):
@@ -239,6 +244,8 @@ class Outdated(Record):
     """Whether the whole rollout completes once the pod is recreated."""
     partition: int = 0
     """The StatefulSet's partition, if that keeps the pod at the old revision; otherwise 0."""
+    edits: Hidden[Edits] = ()
+    """The edits with which the pod is recreated at the current revision."""
 
     @published
     def message(self) -> str:
@@ -299,6 +306,32 @@ class WhatIf(Record):
 
 
 NOTHING = WhatIf()
+
+
+def outdated(attempt: Attempt, outcomes: Outcomes) -> Outdated | None:
+    """Simulate deleting a stuck StatefulSet pod that has an old revision, so that it is recreated.
+
+    Return None if the StatefulSet would replace it anyway, or if the new pod gets no node either.
+    """
+    pod, item = attempt.pod.pod, rollable_owner(attempt.pod.pod, outcomes.cluster.snapshot)
+    is_stuck = not (attempt.winners or attempt.held is not None or pod.terminating)
+    if item is None or not (is_stuck and item.numbers_pods_in_sequence):
+        return None
+    revision, current = pod.labels.get(REVISION_LABEL, ""), item.newest_revision
+    if not revision or not current or revision == current:
+        return None
+    edits: Edits = (RecreatePods((pod.key,)),)
+    index = (ordinal(pod) or 0) - item.first_ordinal
+    partition = item.partition if index < item.partition else 0
+    if partition:
+        edits = (LowerPartition(key_of(item), index), *edits)
+    elif (waiting := outcomes.simulate((), pod)).reaches_goal or waiting.not_checked:
+        return None
+    after = outcomes.simulate(edits, pod)
+    if not after.nodes or (after.stop and after.stop.pod == pod.key):
+        return None
+    name, completes = ObjectName.of(item), after.stop is None
+    return Outdated(name, revision, current, after.nodes[:1], completes, partition, edits)
 
 
 def what_if(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> WhatIf:
