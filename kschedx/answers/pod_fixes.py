@@ -124,7 +124,7 @@ class PodFixSearch(Record, dict=True):
             *filter(None, [self._new_job]),
             *(fix for fix in found if all(fix.edits[:1] != step.edits for step in manual)),
         )
-        return replace(searched, items=in_order((*items, *self._last_fixes(items))))
+        return replace(searched, items=tuple(in_order((*items, *self._last_fixes(items)))))
 
     def _tested(self, fix: Fix) -> Fix:
         return self.outcomes.tested(fix, self.evidence.pod) if self.outcomes else fix

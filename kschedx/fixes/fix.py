@@ -190,8 +190,9 @@ class Fix(Record):
 
     @property
     def is_partial(self) -> bool:
-        """Whether a complete simulation has shown that the fix does not reach the goal."""
-        return not (self.outcome is None or self.outcome.not_checked or self.outcome.reaches_goal)
+        """Whether a complete simulation has shown that the fix cannot reach the goal."""
+        best = self.outcome.best if self.outcome else None
+        return not (best is None or best.not_checked or best.reaches_goal)
 
     @property
     def codes(self) -> tuple[str, ...]:

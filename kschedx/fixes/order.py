@@ -1,6 +1,6 @@
 """The order of the fixes for a pod: those that keep its purpose come first."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Final, Self
 
@@ -71,12 +71,10 @@ def sort_key(fix: Fix) -> tuple[int, ...]:
     """Return the key by which replayed and manual fixes are listed. Equal ones keep their order."""
     approach = Approach.GIVE_UP if fix.approach is None else fix.approach
     moves = MovePod.code in fix.codes
-    # Preemption, or a node that shares one computer with the others, is no plain way out.
-    is_plain = solves_all(fix) and (moves or approach is not Approach.DISTURB)
     return (
         fix.extra,
         approach is Approach.LOSE_DATA,
-        not (is_plain or (_repairs_cause(fix) and not fix.is_partial)),
+        fix.replayed and not (fix.complete or fix.targeted),
         not fix.targeted,
         # A move with a price comes just after new nodes.
         min(approach, Approach.ADD_CAPACITY) if moves else approach,
@@ -86,22 +84,38 @@ def sort_key(fix: Fix) -> tuple[int, ...]:
     )
 
 
-def solves_all(fix: Fix) -> bool:
-    """Return whether a fix is tested, and reaches the goal without giving up replicas."""
-    return fix.replayed and fix.complete and ReduceReplicas.code not in fix.codes
+def in_order(fixes: Iterable[Fix]) -> Iterator[Fix]:
+    """Yield the fixes by outcome and approach, and partial ones only if none helps all."""
+    left = sorted(fixes, key=sort_key)
+    if any(map(_solves_all, left)):
+        left = [fix for fix in left if fix.extra or not fix.is_partial]
+    while left:
+        free = (fix for fix in left if not any(_outranks(other, fix) for other in left))
+        left.remove(first := next(free))
+        yield first
 
 
-def _repairs_cause(fix: Fix) -> bool:
-    """Return whether a fix mends the diagnosed fault, which no tested way round it replaces."""
-    is_mild = fix.approach is not None and fix.approach <= Approach.CORRECT
-    return is_mild or (fix.targeted and fix.approach is Approach.JOIN)
+def _solves_all(fix: Fix) -> bool:
+    return fix.replayed and fix.complete and not (fix.extra or ReduceReplicas.code in fix.codes)
 
 
-def in_order(fixes: Iterable[Fix]) -> tuple[Fix, ...]:
-    """Sort the fixes. One that helps a part is kept only if none helps all."""
-    ordered = sorted(fixes, key=sort_key)
-    has_whole = any(solves_all(fix) and not fix.extra for fix in ordered)
-    return tuple(fix for fix in ordered if fix.extra or not (has_whole and fix.is_partial))
+def _outranks(tested: Fix, other: Fix) -> bool:
+    """Return whether a fix that reaches the goal comes before another, whatever their approaches.
+
+    No way round a fault replaces its repair. Nor does a step that no replay can test yield to
+    buying nodes, or to giving something up.
+    """
+    if not _solves_all(tested) or tested.approach is None or other.approach is None:
+        return False
+    if other.replayed:
+        may_fail = other.outcome and not (other.outcome.not_checked or other.complete)
+        gives_up = bool(may_fail) or ReduceReplicas.code in other.codes
+        return gives_up and tested.approach < Approach.DISTURB
+    if other.outcome is not None:  # it only waits
+        return not other.outcome.reaches_goal
+    if other.approach is Approach.RECREATE:
+        return tested.approach <= Approach.ADD_CAPACITY or MovePod.code in tested.codes
+    return other.approach > Approach.CORRECT and tested.approach <= Approach.MOVE
 
 
 class Order(Record):

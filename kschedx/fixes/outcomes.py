@@ -4,6 +4,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.work import Allowance, SearchKind
 from kschedx.cluster.views import ClusterView
+from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.edit import Edits, PodEdit, apply_all
 from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.fix import Fix, pods_to_recreate
@@ -63,7 +64,9 @@ class Outcomes:
             own = (each for each in pods if each.key == pod.key or not each.spec.node_name)
             new = (apply_all(edits, _unscheduled(each), self.cluster)[0] for each in own)
             cluster = cluster.with_objects(list(new))
-        return replace(course, snapshot=cluster.snapshot, item=item)
+        slow = (edit for edit in edits if isinstance(edit, AddNode) and edit.count_at_once)
+        in_turn = [name for edit in slow for name in edit.names]
+        return replace(course, snapshot=cluster.snapshot, item=item, in_turn=in_turn)
 
 
 def _unscheduled(pod: Pod) -> Pod:

@@ -44,13 +44,18 @@ def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -
     elif action is Action.WAIT:
         yield from _waiting(outcome, words)
     else:
-        yield from _with_dip(_effect(outcome, words, action, where), Dip.of(outcome, words))
+        hoped = outcome.best if _may_fail(outcome) else outcome
+        yield from _with_dip(_effect(hoped, words, action, where), Dip.of(outcome, words))
         yield from _rest(outcome, words)
     yield from _evictions(outcome, words, action)
     if outcome.next_rollout is not None:
         yield f"The next rollout would stop: {_obstacle(outcome.next_rollout, 'its first pod')}."
     if outcome.assumptions and outcome.replaces_pods:
         yield f"This assumes that {join_names(outcome.assumptions)}."
+
+
+def _may_fail(outcome: Outcome) -> bool:
+    return outcome.best.reaches_goal and not outcome.reaches_goal
 
 
 def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str:
@@ -68,12 +73,14 @@ def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str
             return f"{start}, which {end}"
         clause = f"{Action.FIX.value if start else action.value}{then} {end}"
     elif outcome.placed < outcome.waiting or not (outcome.reaches_goal or outcome.waiting):
-        fit = agree(outcome.placed, "fits", "fit")
-        clause = f"{_share(outcome)}{then} {fit}" if outcome.placed else "this alone is not enough"
+        fit = agree(outcome.best.placed, "fits", "fit")
+        clause = (
+            f"{_share(outcome)}{then} {fit}" if outcome.best.placed else "this alone is not enough"
+        )
     elif others := len(outcome.others_placed):
         more = agree(others, "one of another workload", f"{others} of other workloads")
         every = _all(max(outcome.placed, 1) + others)
-        clause = f"{every} pods that wait for such a node{then} fit, including {more}"
+        clause = f"{every} waiting pods{then} fit, including {more}"
     elif outcome.waiting > 1:
         clause = f"{_all(outcome.waiting)} waiting pods{then} fit"
     elif not outcome.nodes:
@@ -119,15 +126,17 @@ def _rest(outcome: Outcome, words: Wording) -> Iterator[str]:
     stop, rivals = outcome.stop, outcome.others_placed
     if stop is None or outcome.reaches_goal:
         return
-    if outcome.best.reaches_goal and rivals:
+    if _may_fail(outcome) and rivals:
         others = f" or {format_count(len(rivals) - 1, 'other')}" if rivals[1:] else ""
-        yield f"That is if Pending pod {words.name(rivals[0])}{others} takes the room first."
-    elif outcome.best.reaches_goal:
-        yield "In another order of events, all pods get a node."
+        yield f"Pending pod {words.name(rivals[0])}{others} may take the room first."
+    elif _may_fail(outcome):
+        yield f"That is not certain: in another order of events, {_obstacle(stop, 'a pod')}."
     elif stop.pod and workload_kind(outcome.workload.kind).has_ordinals:
         yield f"Then {_obstacle(stop, words.name(stop.pod))}."
-    elif stop.code is not StopCode.NO_NODE or outcome.replaces_pods or not outcome.placed:
-        yield f"Then {_obstacle(stop, 'the next pod' if outcome.nodes else 'the pod')}."
+    elif not outcome.nodes and stop.code is StopCode.NO_NODE:
+        yield "The pod still fits no node."
+    elif stop.code is not StopCode.NO_NODE or outcome.replaces_pods:
+        yield f"Then {_obstacle(stop, 'the next pod')}."
 
 
 def _obstacle(stop: Stop, pod: str) -> str:
@@ -143,7 +152,8 @@ def _waiting(outcome: Outcome, words: Wording) -> Iterator[str]:
     helper = "Preemption" if outcome.victims else "Waiting"
     growth = _growth(outcome, "adds") if outcome.waiting > 1 else ""
     if outcome.placed < outcome.waiting:
-        helps = f"helps {_share(outcome)}" if outcome.best.placed else "does not help"
+        helps = f"helps {_share(outcome)}" if outcome.waiting > 1 else "may help"
+        helps = helps if outcome.best.placed else "does not help"
         yield f"{helper} {helps}{f': {growth}' if growth else ''}."
     elif outcome.victims:
         pods = f" for {_all(outcome.waiting)} waiting pods" if outcome.waiting > 1 else ""
@@ -152,7 +162,7 @@ def _waiting(outcome: Outcome, words: Wording) -> Iterator[str]:
     else:
         pods = f" {_all(outcome.waiting)} waiting pods" if outcome.waiting > 1 else ""
         yield f"Waiting should help{pods}{f': {growth}' if growth else ''}."
-    if outcome.placed == outcome.waiting:
+    if outcome.placed == outcome.waiting or _may_fail(outcome):
         yield from _rest(outcome, words)
 
 

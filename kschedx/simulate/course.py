@@ -1,6 +1,6 @@
 """Course: a course of action for one workload, which is simulated until nothing changes."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Final, Self
 
@@ -13,6 +13,7 @@ from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner, owner_of, rollable_owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.revisions import with_restart_annotation
+from kschedx.simulate import nodes
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import controller_of, why_not_simulated
@@ -39,6 +40,8 @@ class Course(Record):
     owner: Owner
     item: Rollable | None = None
     """The workload as it is applied; None if no controller acts for the pods of `owner`."""
+    in_turn: Sequence[str] = ()
+    """New nodes of which each takes pods only when the one before it has taken all it can."""
 
     @classmethod
     def of(cls, control_plane: ControlPlane, snapshot: Snapshot, pod: Pod) -> Self:
@@ -88,8 +91,13 @@ class Course(Record):
             return (pod.key in own) != choices.last
 
         simulation, end = Simulation(world), CertainEnd(self.owner)
+        for name in self.in_turn:
+            nodes.cordon(world, name)
         simulation.start(is_late)
         simulation.apply_workloads([self.item] if self.item else [])
+        for name in self.in_turn:
+            nodes.uncordon(world, world.cluster.nodes[name].node)
+            simulation.run()
         simulation.run(partial(end.check, world))
         outcome = self.outcome_in(world)
         if end.reached:

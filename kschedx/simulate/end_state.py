@@ -3,17 +3,20 @@
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
+from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.names import workload_kind_and_name
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.ownership import Owner
+from kschedx.cluster.ownership import Owner, workload_kind
 from kschedx.cluster.pools import pool_label
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.references import ObjectName
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
+from kschedx.engine.scheduler import Scheduler
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.events import SimulationEvent
@@ -178,12 +181,17 @@ class _EndState(Record, dict=True):
         return [live for live in pods if live.node and live.active]
 
     def _evictions(self) -> Iterator[Evictions]:
+        world, cluster = self.world, self.world.cluster
         for owner, lost in _by_workload(self._victims, self.before).items():
-            lacks = max(0, lost.of - _count_with_node(owner, self.world.store))
-            keys = (live.key for live in pods_under(owner, self.world.store))
-            is_known = owner.kind == BARE_POD or (
-                self.world.simulates(owner) and self.world.not_checked.keys().isdisjoint(keys)
-            )
+            lacks = max(0, lost.of - _count_with_node(owner, world.store))
+            keys = (live.key for live in pods_under(owner, world.store))
+            is_known = world.not_checked.keys().isdisjoint(keys)
+            if owner.kind != BARE_POD and not world.simulates(owner):
+                # Its controller was not read, but the replacements are copies of the pods.
+                pods = (self.before.store.pods[key].pod for key in lost.pods)
+                lacks, cluster = _place_replacements(pods, cluster, world.scheduler)
+                is_known = workload_kind(owner.kind).recreates_deleted_pods
+                is_known = is_known and not (lacks and world.autoscaling)
             yield replace(lost, returning=max(0, len(lost.pods) - lacks) if is_known else None)
 
     def _evicted_instead(self) -> tuple[ObjectName, ...]:
@@ -234,6 +242,20 @@ class _EndState(Record, dict=True):
 
 def _differ(one: NodeView, other: NodeView) -> bool:
     return one.node != other.node or len(one.pods) != len(other.pods)
+
+
+def _place_replacements(
+    pods: Iterable[Pod], cluster: ClusterView, scheduler: Scheduler
+) -> tuple[int, ClusterView]:
+    """Return how many of the pods' replacements get no node, and the cluster with the others."""
+    lacks = 0
+    for pod in pods:
+        view, cluster = cluster.with_replacement(pod)
+        if winners := scheduler.attempt(view, cluster, every_rule=False, dry_runs=False).winners:
+            cluster = scheduler.bind(view, cluster, winners[0])
+        else:
+            lacks += 1
+    return lacks, cluster
 
 
 def _count_with_node(owner: Owner, store: ObjectStore) -> int:

@@ -53,7 +53,7 @@ class Uncordon(NodeEdit):
     def describe(self, words: Wording) -> str:
         if is_dedicated_control_plane(self.node, words.cluster):
             return f"uncordon {self.node}, if the control plane may run workloads"
-        return f"find out why {self.node} was cordoned, and uncordon it if it can be used again"
+        return f"uncordon {self.node}, if it can be used again"
 
     def describe_with(self, others: Sequence[Self], words: Wording) -> str:
         nodes = few_names([each.node for each in (self, *others)])
