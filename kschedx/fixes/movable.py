@@ -7,7 +7,6 @@ another pod, its Job has used up its `backoffLimit`, or the API server would ref
 import enum
 from collections import Counter
 from collections.abc import Collection, Mapping
-from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
@@ -18,6 +17,7 @@ from kschedx.api.workloads.workload import REVISION_LABEL, Workload
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.clock import age_of
+from kschedx.cluster.disruption_marks import asks_to_stay
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.owners import owners_of
@@ -35,8 +35,6 @@ from kschedx.cluster.quotas import next_quota_refusals
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.prices import group_clause
 from kschedx.snapshot.admission.admit import Admission
-
-_DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
 
 
 class Price(enum.IntEnum):
@@ -91,7 +89,7 @@ class Movable(Record, dict=True):
         return not (
             (owner is not None and owner.template.spec.node_name)
             or any(volume.host_path is not None for volume in pod.spec.volumes)
-            or pod.metadata.annotations.get(_DO_NOT_DISRUPT) == "true"
+            or asks_to_stay(pod, self.cluster.calendar)
             or pod.spec.priority_class_name.startswith("system-")
             or budgets[1:]  # the API server refuses such an eviction
             or not all(allowed)

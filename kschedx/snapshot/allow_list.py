@@ -35,6 +35,7 @@ from kschedx.ecosystem.deploy_tools import (
     TRACKING_ID,
 )
 from kschedx.ecosystem.event_phrases import only_phrases
+from kschedx.ecosystem.eviction_marks import DO_NOT_DISRUPT, SAFE_TO_EVICT
 from kschedx.ecosystem.injectors import (
     AUTOPILOT_ADJUSTMENT,
     OVERRIDE_ANNOTATIONS,
@@ -377,7 +378,8 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     "deployment.kubernetes.io/desired-replicas": Text.NUMBER,
     "deployment.kubernetes.io/max-replicas": Text.NUMBER,
     "deployment.kubernetes.io/revision": Text.NUMBER,
-    "karpenter.sh/do-not-disrupt": Text.WORD,
+    DO_NOT_DISRUPT: Text.DURATION,
+    SAFE_TO_EVICT: Text.WORD,
     "kubernetes.io/config.mirror": Text.PRESENCE,
     "pv.kubernetes.io/bind-completed": Text.PRESENCE,
     "pv.kubernetes.io/bound-by-controller": Text.PRESENCE,

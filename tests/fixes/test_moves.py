@@ -1,6 +1,7 @@
 """The search for pods to move: what it finds, what it spares, and what its commands do."""
 
 import json
+import subprocess
 
 import pytest
 
@@ -53,7 +54,7 @@ def test_commands_evict_one_pod_and_always_uncordon(run):
 
     assert "kubectl delete" not in command
     assert "&& kubectl drain a --pod-selector=kschedx.io/move=" in command
-    assert command.endswith("; kubectl uncordon a")
+    assert "; kubectl uncordon a" in command
 
 
 def test_move_with_downtime_comes_after_a_new_node_and_tells_its_price(run):
@@ -300,7 +301,58 @@ def test_second_move_waits_for_the_first_replica_and_only_follows_a_success(run)
 
     assert first.endswith("--for=condition=Ready --timeout=10m")
     assert second.startswith("[ $? -eq 0 ] && ")
-    assert second.endswith("; kubectl uncordon a")
+    assert "; kubectl uncordon a" in second
+
+
+TWO_MOVES = [
+    *(node("a"), node("b", "2"), node("c", "2"), node("d", "1")),
+    *deployment("web", "2", "a", "a"),
+    pod("waits", "4"),
+]
+
+
+def test_move_does_not_wait_for_replicas_that_have_failed_or_are_not_ready(run):
+    crashing = pod("web-crashing", "1", on="d", labels={"app": "web"})
+    crashing["status"]["conditions"] = [{"type": "Ready", "status": "False"}]
+
+    *_, first, second = run([*TWO_MOVES, crashing], "why", "waits", "--fix", "1").splitlines()
+
+    running = "--field-selector=status.phase!=Failed,status.phase!=Succeeded"
+    assert f"'{running},metadata.name!=web-crashing' --for=condition=Ready" in first
+    assert f"'{running}' '--for=jsonpath" in second
+
+
+@pytest.mark.parametrize(
+    ("failing", "drains", "code"), [("wait", 1, 1), ("uncordon", 2, 1), ("none", 2, 0)]
+)
+def test_plan_always_uncordons_and_its_exit_code_tells_of_a_failure(run, failing, drains, code):
+    stand_ins = f'sleep() {{ :; }}; kubectl() {{ echo "$1"; [ "$1" != {failing} ]; }}\n'
+    script = stand_ins + run(TWO_MOVES, "why", "waits", "--fix", "1")
+
+    result = subprocess.run(["/bin/sh", "-c", script], capture_output=True, text=True, check=False)
+
+    verbs = result.stdout.split()
+    assert (verbs.count("drain"), verbs[-1], result.returncode) == (drains, "uncordon", code)
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "stays"),
+    [
+        ("karpenter.sh/do-not-disrupt", "true", True),
+        ("karpenter.sh/do-not-disrupt", "1h30m", True),
+        ("karpenter.sh/do-not-disrupt", "30m", False),
+        ("karpenter.sh/do-not-disrupt", "false", False),
+        ("cluster-autoscaler.kubernetes.io/safe-to-evict", "false", True),
+        ("cluster-autoscaler.kubernetes.io/safe-to-evict", "true", False),
+    ],
+)
+def test_pod_stays_while_it_asks_autoscalers_not_to_evict_it(run, key, value, stays):
+    web, waits = deployment("web", "2", "a", "b"), pod("waits", "3")
+    for replica in web[2:]:
+        replica["metadata"]["annotations"] = {key: value}
+    waits["metadata"]["creationTimestamp"] = "2026-03-01T09:00:05Z"  # an hour after their start
+
+    assert bool(first_moves(run, [*NODES, *web, waits])[0]) != stays
 
 
 def test_nodes_for_two_pods_are_freed_together(run):

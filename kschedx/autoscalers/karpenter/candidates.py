@@ -22,6 +22,9 @@ from kschedx.api.selectors import (
 )
 from kschedx.autoscalers.karpenter.requirements import of_pod
 from kschedx.autoscalers.karpenter.volumes import claim_error
+from kschedx.cluster.clock import latest_time
+from kschedx.cluster.disruption_marks import forbids_disruption
+from kschedx.ecosystem.eviction_marks import DO_NOT_DISRUPT
 from kschedx.ecosystem.karpenter import (
     ALIASES,
     AWS,
@@ -34,8 +37,6 @@ from kschedx.ecosystem.karpenter import (
     well_known,
 )
 from kschedx.snapshot.snapshot import Snapshot
-
-_DO_NOT_DISRUPT: Final = "karpenter.sh/do-not-disrupt"
 
 AVOIDS_KARPENTER: Final = (
     f"configured to not run on a Karpenter provisioned node (requirement={NODE_POOL} DoesNotExist)"
@@ -98,9 +99,10 @@ def is_reschedulable(pod: Pod, snapshot: Snapshot) -> bool:
         return False
     if pod.terminating:
         return True
-    return pod.metadata.annotations.get(_DO_NOT_DISRUPT) != "true" and not _eviction_is_blocked(
-        pod, snapshot
-    )
+    has_mark = DO_NOT_DISRUPT in pod.metadata.annotations
+    if has_mark and forbids_disruption(pod, latest_time(snapshot)):
+        return False
+    return not _eviction_is_blocked(pod, snapshot)
 
 
 def _eviction_is_blocked(pod: Pod, snapshot: Snapshot) -> bool:

@@ -8,7 +8,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.words import agree, few_names, format_count
 from kschedx.cluster.clock import format_roughly
 from kschedx.cluster.names import workload_name
-from kschedx.cluster.ownership import template_owner
+from kschedx.cluster.ownership import pods_in_namespace, template_owner
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, Edits, Step, Wording
@@ -90,9 +90,15 @@ class MovePod(Edit):
         owner = template_owner(moved, cluster.snapshot)
         labels = (owner.template.metadata.labels if owner else None) or moved.labels
         siblings = ",".join(map("=".join, sorted(labels.items() & moved.labels.items())))
-        waiting = ["pod", "-n", moved.namespace, "-l", siblings]
-        if labels.items() <= pod.labels.items() and not pod.spec.node_name:
-            waiting.append(f"--field-selector=metadata.name!={pod.name}")
+        # The wait is for the replacement, so it leaves out the pods that would never end it.
+        late = {
+            f"metadata.name!={each.name}"
+            for each in (pod, *pods_in_namespace(cluster.snapshot, moved.namespace))
+            if not (each.ready if self.awaits_ready else each.spec.node_name)
+            and not (each.terminal or each.key == self.pod)
+            and labels.items() <= each.labels.items()
+        }
+        fields = ",".join(["status.phase!=Failed", "status.phase!=Succeeded", *sorted(late)])
         state = "--for=jsonpath={.spec.nodeName}", "--timeout=2m"
         if self.awaits_ready:
             state = "--for=condition=Ready", "--timeout=10m"
@@ -102,11 +108,21 @@ class MovePod(Edit):
             kubectl("label", "pod", moved.name, "-n", moved.namespace, mark, "--overwrite"),
             kubectl("drain", self.node, *options),
             "sleep 5",  # until the controller has created the replacement
-            kubectl("wait", *waiting, *state),
+            kubectl(
+                "wait",
+                "pod",
+                "-n",
+                moved.namespace,
+                "-l",
+                siblings,
+                f"--field-selector={fields}",
+                *state,
+            ),
         ]
         command = join_commands(commands if siblings else commands[:-1])
-        if self.uncordons and self.is_last:  # also if a step has failed
-            command = f"{command}; {kubectl('uncordon', *self.uncordons)}"
+        if self.uncordons and self.is_last:  # also after a failure, whose exit code stays
+            uncordon = kubectl("uncordon", *self.uncordons)
+            command = f"{command}; result=$?; {uncordon} && [ $result -eq 0 ]"
         elif self.uncordons:
             # A waiting pod may be in a backoff of 10 s, and the next replacement must come later.
             command = join_commands([command, kubectl("uncordon", *self.uncordons), "sleep 15"])

@@ -123,10 +123,10 @@ class World:
 
     def run(self, line: str) -> None:
         """One line as a shell runs it."""
-        for command in re.split(" && |; (?=kubectl|sleep)", line):
+        for command in re.split(" && |; (?=kubectl|sleep|result=)", line):
             # A step that fails raises an error here, so the shell's test of the last status passes.
             if (
-                command.startswith(("sleep ", "[ $? -eq 0 ]"))
+                command.startswith(("sleep ", "[ $? -eq 0 ]", "result=$?", "[ $result -eq 0 ]"))
                 or "jsonpath={.spec.nodeName}" in command
             ):
                 continue
