@@ -369,3 +369,16 @@ def test_many_pods_that_wait_for_the_same_resource_are_counted(count: int, is_to
 
     assert ("4 other pods wait for the same, and request 8 cpu in all." in summary) == is_told
     assert ("other pods wait" in summary) == is_told
+
+
+@pytest.mark.parametrize(
+    ("resource", "spec"), [("cpu", {"nodeSelector": {"pool": "other"}}), ("cpu.io/shared", {})]
+)
+def test_pods_that_wait_for_other_nodes_or_resources_are_not_counted(resource, spec) -> None:
+    recorded = {"type": "PodScheduled", "status": "False", "message": f"1 Insufficient {resource}."}
+    status = {"phase": "Pending", "conditions": [recorded]}
+    others = [
+        pod(f"other-{n}", requests={resource: "2"}, status=status, spec=spec) for n in range(4)
+    ]
+
+    assert "other pods wait" not in explained(*FULL, *others).summary

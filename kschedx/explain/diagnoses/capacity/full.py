@@ -1,9 +1,10 @@
 """The diagnoses for nodes that are large enough for the pod, but whose resources are in use."""
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final, Self
 
+from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import CPU, MEMORY, PODS, exact, show
 from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
@@ -11,7 +12,10 @@ from kschedx.api.words import MAX_NAMES_LISTED, agree, few_names, format_count, 
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.needs import NeedKind
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
+from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.actors import known_actor
 from kschedx.ecosystem.node_kinds import GPU_MODEL_LABELS
@@ -264,7 +268,7 @@ class ResourceUsedUp(LacksRoom):
         elif len(shortage.nodes) > 1 and holders:
             named = [f"{n} for {format_age(age)}" if age else n for n, age in holders.items()]
             yield f"They are held by {few_names(named)}."
-        yield from _tell_rivals(self.resource, evidence)
+        yield from _tell_rivals(shortage, evidence)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         holders = _holders(shortage_of(evidence), evidence)
@@ -293,19 +297,36 @@ def _holders(shortage: Shortage, evidence: Evidence) -> dict[str, int]:
     return dict(sorted(ages.items(), key=lambda item: (-item[1], item[0])))
 
 
-def _tell_rivals(resource: str, evidence: Evidence) -> Iterator[str]:
-    """Yield a sentence if the scheduler has recorded the same shortage for many pods of others."""
-    controller = evidence.pod.metadata.controller
+def _tell_rivals(shortage: Shortage, evidence: Evidence) -> Iterator[str]:
+    """Yield a sentence if many pods of others wait for this resource, and may use these nodes."""
+    resource, controller = shortage.resource, evidence.pod.metadata.controller
+    waiting: dict[object, list[PodView]] = {}
+    for other in evidence.cluster.waiting.values():
+        owner = other.pod.metadata.controller
+        if (
+            other.key != evidence.pod.key
+            and (controller is None or owner != controller)
+            and other.requests.get(resource)
+            and any(f"Insufficient {resource}" in c.message for c in other.pod.status.conditions)
+        ):
+            rules = RequiredNodeAffinity.of(other.pod), other.pod.spec.tolerations
+            waiting.setdefault(rules, []).append(other)
+    nodes = [evidence.cluster.nodes[name] for name in shortage.nodes]
     rivals = [
-        other.requests.get(resource, 0)
-        for other in evidence.cluster.waiting.values()
-        if other.key != evidence.pod.key
-        and (controller is None or other.pod.metadata.controller != controller)
-        and any(f"Insufficient {resource}" in c.message for c in other.pod.status.conditions)
+        other.requests[resource]
+        for alike in waiting.values()
+        if _may_use_any(alike[0].pod, nodes)
+        for other in alike
     ]
     if len(rivals) > MAX_NAMES_LISTED:
         total = evidence.unit(resource).amount(sum(rivals), needed=True)
         yield f"{len(rivals)} other pods wait for the same, and request {total} in all."
+
+
+def _may_use_any(pod: Pod, nodes: Sequence[NodeView]) -> bool:
+    selected = filter(RequiredNodeAffinity.of(pod).matches, nodes)
+    tolerations = pod.spec.tolerations
+    return any(not untolerated_taints(each.node.spec.taints, tolerations) for each in selected)
 
 
 class NodesFull(LacksRoom):
@@ -362,7 +383,6 @@ class NodesFull(LacksRoom):
             yield from tell_shortage(shortage, evidence)
         origin = list(tell_request(self.resource, evidence))
         yield from origin
-        yield from _tell_rivals(self.resource, evidence)
         if defaults := _deciding_defaults(shortage, evidence):
             unit, node = evidence.unit(self.resource), evidence.cluster.nodes[shortage.closest]
             share, in_all = unit.number(defaults[1]), unit.number(node.requested[self.resource])
@@ -371,10 +391,11 @@ class NodesFull(LacksRoom):
                 f"that pods request on {node.name}."
             )
         yield from tell_holder(shortage, evidence)
-        if origin or wait_step(evidence) or not shortage.common:
-            return
-        yield from tell_pieces(shortage, evidence)
-        if self.resource in (CPU, MEMORY):
+        is_plain = not (origin or wait_step(evidence)) and bool(shortage.common)
+        if is_plain:
+            yield from tell_pieces(shortage, evidence)
+        yield from _tell_rivals(shortage, evidence)
+        if is_plain and self.resource in (CPU, MEMORY):
             yield "The scheduler counts what pods request, not what they use."
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
