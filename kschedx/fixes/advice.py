@@ -300,8 +300,7 @@ def _follow_ups(fix: Fix, words: Wording, *, new: bool) -> Iterator[str]:
         if target is not None and step.command and target.kind in _RECREATED and not new:
             is_cron = pod_owner_kind(target.kind).runs_on_schedule
             yield _NEXT_RUN if is_cron else f"This recreates {_RECREATED[target.kind]}."
-        if step.command and step.patch and step.patch[0]["path"].startswith(CLAIM_TEMPLATES):
-            yield "This recreates the StatefulSet with --cascade=orphan, so its pods keep running."
+        yield from step.recreation
         if step.by_hand and not step.owner:
             yield from _by_hand(step, words, new=new)
 

@@ -6,6 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.questions import QUESTIONS, Answer, ask
+from tests.simulate import clusters
 
 ARGO = "argocd.argoproj.io/tracking-id"
 FLUX = "kustomize.toolkit.fluxcd.io"
@@ -199,7 +200,7 @@ def test_corrected_value_names_the_deliverer(tmp_path: Path) -> None:
 
     assert fixes_of(str(path))[0]["sentences"][-2:] == [
         "Change StatefulSet db in the values of Helm release acme.",
-        "Its next upgrade may undo a patch.",
+        "Its next upgrade may undo a patch, or with Helm 4 fail with a conflict.",
     ]
 
 
@@ -251,3 +252,73 @@ def test_autoscaler_is_changed_in_its_release(tmp_path: Path) -> None:
     told = " ".join(scaled_down(tmp_path, 1, annotations=HELM)["sentences"])
 
     assert "Change HorizontalPodAutoscaler kv in the values of Helm release shop/acme." in told
+
+
+def write_local_volume(folder: Path, metadata: dict) -> str:
+    """Write a cluster in which the only free volume for a StatefulSet's claim is on a full node."""
+
+    def item(kind: str, name: str, version: str = "v1", **fields: object) -> dict:
+        return {"apiVersion": version, "kind": kind, "metadata": {"name": name}, **fields}
+
+    local, size = (
+        {"accessModes": ["ReadWriteOnce"], "storageClassName": "local"},
+        {"storage": "1Gi"},
+    )
+    claim = local | {"resources": {"requests": size}}
+    on_a = {
+        "matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": ["a"]}]
+    }
+    volume = local | {"capacity": size, "nodeAffinity": {"required": {"nodeSelectorTerms": [on_a]}}}
+    templates = {"volumeClaimTemplates": [{"metadata": {"name": "data"}, "spec": claim}]}
+    owner, waiting = clusters.stateful_set("db", "3", "", workload_spec=templates)
+    owner["metadata"] |= metadata
+    waiting["spec"]["volumes"] = [
+        {"name": "data", "persistentVolumeClaim": {"claimName": "data-db-0"}}
+    ]
+    late = {"version": "storage.k8s.io/v1", "volumeBindingMode": "WaitForFirstConsumer"}
+    items = [
+        *(clusters.node("a"), clusters.node("b"), clusters.pod("holder", "3", on="a")),
+        *(owner, waiting),
+        item("PersistentVolumeClaim", "data-db-0", spec=claim, status={"phase": "Pending"}),
+        item("PersistentVolume", "disk", spec=volume, status={"phase": "Available"}),
+        item("StorageClass", "local", provisioner="kubernetes.io/no-provisioner", **late),
+        item("StorageClass", "gp3", provisioner="ebs.csi.aws.com", **late),
+    ]
+    path = folder / "cluster.json"
+    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+    return str(path)
+
+
+@pytest.mark.parametrize(
+    ("metadata", "place", "has_command"),
+    [
+        ({"annotations": HELM}, "Helm release shop/acme", True),
+        ({"labels": {f"{FLUX}/name": "apps"}}, "Flux Kustomization apps", False),
+    ],
+)
+def test_other_class_for_a_claim_template_says_what_it_recreates_and_where_it_lasts(
+    metadata: dict, place: str, has_command: bool, tmp_path: Path
+) -> None:
+    path = write_local_volume(tmp_path, metadata)
+
+    report = json.loads(
+        ask("why", "sts/db", "-f", path, "--complete", "--all-fixes", "-o", "json").out
+    )
+
+    fixes = report["explanations"][0]["fixes"]["items"]
+    fix = next(each for each in fixes if "StorageClass gp3" in each["sentences"][0])
+    text = " ".join(fix["sentences"])
+    assert place in text
+    assert ("This recreates the StatefulSet" in text) == has_command
+    assert ("kubectl replace" in fix["steps"][0]["command"]) == has_command
+
+
+def test_overview_says_that_the_node_with_the_free_volume_is_full(tmp_path: Path) -> None:
+    report = json.loads(
+        ask("why", "-f", write_local_volume(tmp_path, {}), "--complete", "-o", "json").out
+    )
+
+    assert (
+        report["overview"][0]["message"]
+        == "the nodes with a free volume of class local are too full"
+    )

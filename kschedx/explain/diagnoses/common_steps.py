@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.quantity import PODS
+from kschedx.api.record import replace
 from kschedx.api.words import agree, capitalized
 from kschedx.cluster.events import latest_event
 from kschedx.cluster.operators import operator_of_pod
@@ -15,7 +16,7 @@ from kschedx.explain.forecasts.what_if import PreemptionVerdict
 from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.explain.situation import Situation
 from kschedx.fixes.commands import delete_command, describe_command, kubectl
-from kschedx.fixes.edits.edit import Approach, Edit
+from kschedx.fixes.edits.edit import Approach, Edit, Wording
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.recreation import recreate_command
 
@@ -106,3 +107,13 @@ def last_resort_steps(evidence: Evidence) -> Iterator[ManualStep]:
         yield events_step(evidence, "Read the pod's events, where its scheduler may say more")
     else:
         yield reading_step("Create the pod in a test cluster, and read its events")
+
+
+def with_command(manual: ManualStep, edit: Edit, evidence: Evidence) -> ManualStep:
+    """Give a manual step the edit's command, with notes on what it recreates and where it lasts."""
+    from kschedx.fixes.lasting import make_lasting
+
+    words = Wording(evidence.pod, evidence.cluster, evidence.pod.namespace)
+    place = make_lasting(edit.step(evidence.pod, evidence.cluster), edit, words)
+    notes = *manual.notes, *place.step.recreation, *place.sentences
+    return replace(manual, command=place.step.command, notes=notes)

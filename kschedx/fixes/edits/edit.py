@@ -3,7 +3,7 @@
 import enum
 import re
 from collections import Counter
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from typing import Any, ClassVar, Final, Self, TypeVar
 
 from kschedx.api.json_patch import Operation, json_patch
@@ -198,6 +198,12 @@ class Step(Record):
     """The pods that `command` deletes, so that they are recreated, as "namespace/name"."""
     may_be_gone: Hidden[bool] = False
     """Whether the controller may have replaced the pod to delete by then."""
+
+    @property
+    def recreation(self) -> Iterator[str]:
+        """A sentence if the command recreates a StatefulSet, to change a claim template."""
+        if self.command and self.patch and self.patch[0]["path"].startswith(CLAIM_TEMPLATES):
+            yield "This recreates the StatefulSet with --cascade=orphan, so its pods keep running."
 
     @published
     def by_hand(self) -> str:

@@ -23,6 +23,7 @@ from kschedx.engine.causes.claims import (
     VolumeInOtherZone,
     VolumeOutOfReach,
 )
+from kschedx.explain.diagnoses.common_steps import with_command
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.scheduler.sentences import is_short
 from kschedx.explain.evidence import Evidence
@@ -113,9 +114,9 @@ def size_of(claim: PersistentVolumeClaim) -> str:
 def class_step(action: str, claim: str, storage_class: str, evidence: Evidence) -> ManualStep:
     """Return the advice to give an unbound claim another class, with the command that does so."""
     edit = ProvideClaim.of(claim, storage_class, evidence.cluster)
-    command = edit.step(evidence.pod, evidence.cluster).command if evidence.exists else ""
     notes = ("It has no data yet.",) if edit.former else ()
-    return ManualStep(action, notes, command, approach=Approach.JOIN)
+    step = ManualStep(action, notes, approach=Approach.JOIN)
+    return with_command(step, edit, evidence) if evidence.exists else step
 
 
 def start_empty(claim: str, evidence: Evidence, *notes: str) -> ManualStep:

@@ -55,6 +55,7 @@ from kschedx.explain.forecasts.outlook import (
     controller_outlook,
     default_outlook,
 )
+from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.remark import Remark, remark
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.claims import ProvideClaim
@@ -437,6 +438,11 @@ class NoMatchingVolume(ClassDiagnosis):
 
     def shared_reason(self, evidence: Evidence) -> str:
         of_class = f"of class {self.storage_class}" if self.storage_class else "without a class"
+        if self.nodes_with_volume:
+            groups = other_groups(evidence, decisive(evidence, NoVolumeToBind))
+            is_full = all(group.stage is Stage.CAPACITY for group in groups)
+            why = "are too full" if is_full else "cannot take it"
+            return f"the nodes with a free volume {of_class} {why}"
         return f"waits for a PersistentVolume {of_class}"
 
     def story(self, evidence: Evidence) -> Iterator[str]:

@@ -14,6 +14,7 @@ from kschedx.cluster.claims import affinity_of, class_of, reaches, storage_bytes
 from kschedx.cluster.names import relative_name
 from kschedx.engine.causes.claims import NoVolumeToBind
 from kschedx.engine.causes.placement import FailedRequirement
+from kschedx.explain.diagnoses.common_steps import with_command
 from kschedx.explain.diagnoses.nodes.labels import correction_of, unmet_labels
 from kschedx.explain.diagnoses.storage.claims import size_of
 from kschedx.explain.evidence import Evidence
@@ -138,8 +139,8 @@ def use_existing_volume(claim: PersistentVolumeClaim, evidence: Evidence) -> Ite
             f"recreate the claim with storageClassName {value}"
         )
         edit = replace(ProvideClaim.of(key_of(claim), name, evidence.cluster), volume=volume.name)
-        command = edit.step(evidence.pod, evidence.cluster).command
-        yield ManualStep(action, command=command, approach=Approach.CORRECT, edits=(edit,))
+        step = ManualStep(action, approach=Approach.CORRECT, edits=(edit,))
+        yield with_command(step, edit, evidence)
 
 
 def nodes_lacking_only_a_volume(evidence: Evidence) -> list[str]:
