@@ -226,19 +226,6 @@ def exact(resource: str, value: int) -> str:
     return str(value)
 
 
-def round_down(resource: str, value: int) -> int:
-    """Round an amount of bytes down to a multiple of 1Mi.
-
-    Huge pages are rounded down to a multiple of the page size instead. An amount that would become
-    0 is returned unchanged.
-    """
-    unit = 1 << 20 if _in_bytes(resource) else 1
-    page = resource.removeprefix(HUGEPAGES)
-    if page != resource and is_quantity(page):
-        unit = max(1, whole(page))
-    return value - value % unit if value >= unit else value
-
-
 def show_each(resource: str, *values: int) -> list[str]:
     """Format amounts for display, exactly if rounding would make different ones look equal."""
     shown = [show(resource, value) for value in values]

@@ -5,7 +5,7 @@ Differences: `activeDeadlineSeconds` is ignored, so the quota scope Terminating 
 quota has no status, its usage is summed over the pods that have not finished.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.pod import Pod, PodAffinityTerm
@@ -20,7 +20,6 @@ from kschedx.api.quantity import (
     MEMORY,
     PODS,
     amount,
-    exact,
     milli,
     show_each,
 )
@@ -34,6 +33,7 @@ from kschedx.cluster.accounting import (
     supported_at_pod_level,
 )
 from kschedx.cluster.claims import class_of, storage_bytes
+from kschedx.cluster.clock import age_of, grace_period, latest_time
 from kschedx.cluster.mutations.addition import tell_amount, tell_container
 from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.mutations.new_pod import next_pod_of
@@ -43,6 +43,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
+POD_OBJECTS: Final = "count/pods"
 REPLICA_SETS: Final = "count/replicasets.apps"
 """Name of the quota resource that limits the number of ReplicaSets."""
 
@@ -59,25 +60,20 @@ class QuotaRefusal(CreationRefusal, kw_only=True):
     is_overdrawn: Hidden[bool] = False
     """Whether the existing objects alone use more than the quota allows."""
 
-    def hard_for(self, more: int) -> str:
-        """Return the quota's `spec.hard` value that would leave room for `more` additional objects.
-
-        For example, if 8 cpu are used and the rejected pod needs 2, then `more=3` gives "14".
-        """
-        return exact(_strip_quota_prefix(self.resource), self.used + self.need * more)
-
 
 def quota_refusals(
     pod: PodView,
     quotas: Iterable[ResourceQuota],
     others: Iterable[PodView],
     *,
+    overdue: Collection[str] = (),
     by_status: bool = False,
 ) -> Iterator[QuotaRefusal]:
     """Yield the reasons why ResourceQuotas reject a new pod, ordered by quota name.
 
     A quota's usage is summed over the existing pods in `others`. If `by_status` is set and the
-    quota has a status, `status.used` is taken instead.
+    quota has a status, `status.used` is taken instead. The `overdue` pods have been terminating for
+    too long, and count only as objects. Upstream: QuotaV1Pod.
     """
     in_namespace = [quota for quota in quotas if quota.namespace == pod.namespace]
     counted = not by_status or any(not quota.status.hard for quota in in_namespace)
@@ -89,6 +85,7 @@ def quota_refusals(
         covered = [] if reported else existing
         if quota.spec.scopes or quota.spec.scope_selector is not None:
             covered = [other for other in covered if _covers(quota, other.pod)]
+        charged = [other for other in covered if other.key not in overdue] if overdue else covered
         required = [name for name in sorted(quota.spec.hard) if _lacking(name, pod)]
         if required:
             names = join_names([f"requests.{r}" if r in (CPU, MEMORY) else r for r in required])
@@ -97,9 +94,9 @@ def quota_refusals(
             yield _refusal(quota, required[0], problem, 0, 0).blaming(pod.pod, next(changed, ""))
         for resource in sorted(quota.spec.hard.keys() - required):
             if reported:
-                used = amount(_strip_quota_prefix(resource), quota.status.used.get(resource, 0))
+                used = amount(counted_resource(resource), quota.status.used.get(resource, 0))
             else:
-                used = _total_use(covered, resource)
+                used = _total_use(covered if resource == POD_OBJECTS else charged, resource)
             need = quota_use(pod, resource)
             for refusal in quota_exceeded(quota, resource, used, need, "the next pod"):
                 yield replace(refusal, addition=tell_amount(pod, resource))
@@ -116,13 +113,20 @@ def next_quota_refusals(
         yield from claim_refusals(
             item, next(name for name in names if name not in existing), snapshot
         )
-    others = (
-        PodView.of(other, accounting)
-        for other in pods_in_namespace(snapshot, item.namespace)
-        if not other.terminal
-    )
-    pod = PodView.of(next_pod_of(item, admission), accounting)
-    yield from quota_refusals(pod, snapshot.all(ResourceQuota).values(), others, by_status=True)
+    existing_pods = [p for p in pods_in_namespace(snapshot, item.namespace) if not p.terminal]
+    others = (PodView.of(other, accounting) for other in existing_pods)
+    overdue = _overdue([other for other in existing_pods if other.terminating], snapshot)
+    pod, quotas = PodView.of(next_pod_of(item, admission), accounting), snapshot.all(ResourceQuota)
+    yield from quota_refusals(pod, quotas.values(), others, overdue=overdue, by_status=True)
+
+
+def _overdue(terminating: Sequence[Pod], snapshot: Snapshot) -> set[str]:
+    """Return the pods whose deletion timestamp is more than a grace period ago."""
+    if not terminating:
+        return set()
+    calendar = latest_time(snapshot)
+    ages = ((pod, age_of(pod.metadata.deletion_timestamp, calendar)) for pod in terminating)
+    return {pod.key for pod, age in ages if (age or 0) > grace_period(pod)}
 
 
 def _refusal(
@@ -144,7 +148,7 @@ def quota_exceeded(
     quota: ResourceQuota, resource: str, used: int, need: int, what: str
 ) -> Iterator[QuotaRefusal]:
     """Yield a refusal if `what` needs more of a resource than the quota has left."""
-    name = _strip_quota_prefix(resource)
+    name = counted_resource(resource)
     if need and used + need > (hard := amount(name, quota.spec.hard[resource])):
         in_use, maximum, more = show_each(name, used, hard, need)
         usage, needs = f"{in_use} of {maximum} {resource} used", f"{what} needs {more}"
@@ -207,7 +211,8 @@ def replica_set_refusal(
     return None
 
 
-def _strip_quota_prefix(resource: str) -> str:
+def counted_resource(resource: str) -> str:
+    """Return the resource that a name in a quota counts, such as "cpu" for "limits.cpu"."""
     return (
         resource.rpartition(OF_STORAGE_CLASS)[2].removeprefix("requests.").removeprefix("limits.")
     )
@@ -219,7 +224,7 @@ def quota_use(pod: PodView, resource: str) -> int:
 
 
 def _total_use(pods: Sequence[PodView], resource: str) -> int:
-    if resource in (PODS, "count/pods"):
+    if resource in (PODS, POD_OBJECTS):
         return len(pods)
     if resource.startswith("limits."):
         name = resource.removeprefix("limits.")

@@ -5,8 +5,9 @@ from typing import Final
 
 from kschedx.api.pod import Container, Pod
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.quantity import CPU, MEMORY, amount, nano, round_down, whole
+from kschedx.api.quantity import CPU, MEMORY, amount, nano
 from kschedx.api.record import replace
+from kschedx.api.round_amounts import round_up
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable, Workload
@@ -17,7 +18,7 @@ from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.ownership import pods_of
 from kschedx.cluster.pod_creation import CreationRefusal, ResourceRefusal, SecurityRefusal
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.quotas import REPLICA_SETS, QuotaRefusal, quota_use
+from kschedx.cluster.quotas import REPLICA_SETS, QuotaRefusal, counted_resource, quota_use
 from kschedx.cluster.workload_progress import living, outdated
 from kschedx.fixes.edits.creation import (
     CompleteSecurityContext,
@@ -29,7 +30,7 @@ from kschedx.fixes.edits.creation import (
     ShrinkClaimTemplate,
 )
 from kschedx.fixes.edits.edit import Approach, Edit, Edits
-from kschedx.fixes.edits.resources import LowerRequest
+from kschedx.fixes.edits.resources import LowerRequest, lower_requests
 from kschedx.fixes.edits.workloads import RaiseQuota, SetStrategy
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.pod_security import SecurityLevel
@@ -121,8 +122,9 @@ def _lower_request(
     share = room // max(count, 1)
     if any(amount(name, c.resources.requests.get(name, 0)) > share for c in spec.init_containers):
         return None
-    after = round_down(name, max(share - (refusal.need - before), 0))
-    return LowerRequest(container, name, before, after) if 0 < after < before else None
+    most = share - (refusal.need - before)
+    amounts = (after for after in lower_requests(name, before) if after <= most < before)
+    return next((LowerRequest(container, name, before, after) for after in amounts), None)
 
 
 def lower_without_surge(refusal: CreationRefusal, item: Workload, admission: Admission) -> Edits:
@@ -150,11 +152,12 @@ def _for_quota(refusal: QuotaRefusal, item: Workload, admission: Admission) -> C
     rolls = stored.template != item.template or bool(outdated(item, pods, snapshot))
     missing = item.desired_pods - len(pods) + (surge if rolls else 0)
     more = 1 if resource == REPLICA_SETS else max(missing, 1)
-    yield Approach.ADD_CAPACITY, RaiseQuota(refusal.quota, resource, refusal.hard_for(more))
-    hard = snapshot.all(ResourceQuota)[refusal.quota].spec.hard[resource]
+    name, hard = counted_resource(resource), snapshot.all(ResourceQuota)[refusal.quota].spec.hard
+    before, after = amount(name, hard[resource]), round_up(name, refusal.used + refusal.need * more)
+    yield Approach.ADD_CAPACITY, RaiseQuota(refusal.quota, resource, before, after)
     if lower := _lower_request(refusal, item, admission, item.desired_pods + surge):
         yield Approach.GIVE_UP, lower
     elif resource.endswith("storage") and len(item.claim_templates) == 1:
-        gibibytes = (whole(hard) - refusal.used) // more >> 30
+        gibibytes = (before - refusal.used) // more >> 30
         if gibibytes > 0 and type(item) is StatefulSet:
             yield Approach.GIVE_UP, ShrinkClaimTemplate(f"{gibibytes}Gi")

@@ -1,6 +1,5 @@
 """The fewest new nodes, or the moves, with which no pod of a rollout or a drain stays Pending."""
 
-from bisect import bisect_left
 from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import cache, partial
 from typing import Final
@@ -15,6 +14,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import Stage
+from kschedx.fixes.amounts import least
 from kschedx.fixes.candidates import only_cordoned
 from kschedx.fixes.edits.added_nodes import AddNode, needs_zone
 from kschedx.fixes.edits.edit import Edits
@@ -59,7 +59,7 @@ class MoreRoom(Record, dict=True):
         for _ in range(_MAX_ROUNDS):
             ending = simulate(edits)
             if ending.is_solved:
-                return _fewest(edits, lambda fewer: simulate(fewer).is_solved)
+                return least(edits, lambda fewer: simulate(fewer).is_solved)
             edits = self._extend(edits, ending)
             if not edits:
                 break
@@ -147,18 +147,6 @@ class MoreRoom(Record, dict=True):
         return (
             name in self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False).feasible
         )
-
-
-def _fewest(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
-    """Return the edits without needless ones, and with the lowest number of nodes in each."""
-    for place in reversed(range(len(edits))):
-        edit = edits[place]
-        versions: list[Edits] = [()]
-        if isinstance(edit, AddNode):
-            versions += ((replace(edit, count=count),) for count in range(1, edit.count))
-        options = [(*edits[:place], *version, *edits[place + 1 :]) for version in versions]
-        edits = [*options, edits][bisect_left(options, x=True, key=is_enough)]
-    return edits
 
 
 def rival_sentences(edits: Edits, world: World, *, told: int = 0) -> Iterator[str]:

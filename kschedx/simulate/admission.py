@@ -104,5 +104,8 @@ class SimulatedAdmission:
         quotas = self._snapshot.all(ResourceQuota)
         if not quotas:
             return None
-        others = (live.view for live in self._store.pods_in(pod.namespace) if not live.terminal)
-        return next(quota_refusals(pod, quotas.values(), others), None)
+        pods = [live for live in self._store.pods_in(pod.namespace) if not live.terminal]
+        # A pod that never stops is overdue sooner or later.
+        overdue = {live.key for live in pods if live.stuck and live.terminating}
+        others = (live.view for live in pods)
+        return next(quota_refusals(pod, quotas.values(), others, overdue=overdue), None)

@@ -25,7 +25,7 @@ from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner, template_of
 from kschedx.cluster.pod_creation import CreationRefusal
-from kschedx.cluster.quotas import QuotaRefusal
+from kschedx.cluster.quotas import POD_OBJECTS, QuotaRefusal
 from kschedx.cluster.revisions import without_hash
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
 from kschedx.simulate.bystanders import Anyway, doubt_if_they_matter, set_aside_undecided
@@ -331,7 +331,7 @@ class SimulatedRollout(Record, dict=True):
         world, live = self.world, self.stuck_pod
         stuck = [pod for _, pod in sorted(world.store.pods.items()) if pod.stuck]
         holders = {pod.key for pod in self.not_ready}
-        if any(isinstance(refusal, QuotaRefusal) for refusal in self.refusals):
+        if any(isinstance(r, QuotaRefusal) and r.resource == POD_OBJECTS for r in self.refusals):
             holders |= {pod.key for pod in stuck if pod.pod.namespace == self.owner.namespace}
         if live is not None and stuck:
             holders |= {key for volume in self.blocking_volumes(live) for key in volume.pods}

@@ -393,7 +393,9 @@ class World:
             conditions = (*pod.status.conditions, target)
             pod = replace(pod, status=replace(pod.status, conditions=conditions))
         live = self.update_pod(live, pod)
-        if not self.is_dead(live.node):
+        if self.is_dead(live.node):
+            self._retry_blocked_controllers(live)
+        else:
             seconds = self.timing.stop(pod)
             seconds = seconds if grace_seconds is None else min(seconds, grace_seconds)
             self.event_queue.add(self.now + seconds, STOPPED, key, live.uid)

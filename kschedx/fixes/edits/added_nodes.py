@@ -113,6 +113,9 @@ class AddNode(Edit):
         )
         return replace(self, room=tuple(room))
 
+    def milder(self) -> list[Self]:
+        return [replace(self, count=count) for count in range(1, self.count)]
+
     def provider_taints(self, like: Node) -> tuple[Taint, ...]:
         """Return the taints that the cloud provider adds to a node with the new node's labels."""
         return tuple(

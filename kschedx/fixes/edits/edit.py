@@ -284,6 +284,10 @@ class Edit(Record):
         """
         return ()
 
+    def milder(self) -> Iterable[Self]:
+        """Return the versions of the edit whose amount changes less, the mildest first."""
+        return ()
+
     @property
     def message(self) -> str:
         """The edit as a short instruction, without a full stop."""

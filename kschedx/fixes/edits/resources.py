@@ -2,20 +2,16 @@
 
 from __future__ import annotations
 
+from bisect import bisect_left
 from collections.abc import Callable, Sequence
-from typing import ClassVar, Final
+from functools import lru_cache
+from typing import ClassVar, Final, Self
 
 from kschedx.api.json_patch import json_patch
 from kschedx.api.pod import Container, Pod
-from kschedx.api.quantity import (
-    CPU,
-    EPHEMERAL_STORAGE,
-    MEMORY,
-    amount,
-    exact,
-    round_down,
-)
+from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, amount, exact
 from kschedx.api.record import replace
+from kschedx.api.round_amounts import round_amounts, smallest_amount
 from kschedx.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.api.words import agree
 from kschedx.cluster.references import ObjectIdentity
@@ -23,20 +19,20 @@ from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import delete_command, join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step, Wording
 
-_MI: Final = 2**20
 _OVERCOMMITTED: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
 """The resources for which a container's limit may be higher than its request."""
 
 
-_BYTE_STEPS: Final = tuple(size * _MI for size in (1024, 512, 128, 32))
-_ROUND_STEPS: Final = {
-    CPU: (1000, 500, 100, 50, 10),
-    MEMORY: _BYTE_STEPS,
-    EPHEMERAL_STORAGE: _BYTE_STEPS,
-}
-_ROUNDING_KEEPS: Final = 0.85
-"""When a proposed request is rounded down, at least this fraction of it must remain."""
-_ROUND_CAPS: Final = {CPU: 100, MEMORY: 256 << 20}
+@lru_cache(maxsize=64)
+def lower_requests(resource: str, before: int) -> tuple[int, ...]:
+    """Return the amounts that a fix may propose instead of a request, the highest first.
+
+    Half of the request is one of them, because less than that counts as harmful.
+    """
+    unit = smallest_amount(resource)
+    half = -(-before // (2 * unit)) * unit
+    amounts = {*round_amounts(resource, 0, before), half}
+    return tuple(sorted((each for each in amounts if 0 < each < before), reverse=True))
 
 
 class LowerRequest(PodEdit):
@@ -65,6 +61,11 @@ class LowerRequest(PodEdit):
     @property
     def corrects(self) -> bool:
         return self.corrects_unit
+
+    def milder(self) -> list[Self]:
+        is_meant = self.corrects_unit or self.as_in
+        amounts = () if is_meant else lower_requests(self.resource, self.before)
+        return [replace(self, after=each) for each in amounts if each > self.after]
 
     @property
     def message(self) -> str:
@@ -141,26 +142,10 @@ def largest_request(
 
     if before <= 0 or not fits(0):
         return None
-    low, high, usual = 0, before, before - excess(pod)
+    amounts, usual = lower_requests(resource, before), before - excess(pod)
     is_usual = 0 < usual < before and fits(usual) and not fits(usual + 1)  # it spares the trials
-    while round_down(resource, low) < round_down(resource, high - 1):
-        middle = (low + high) // 2
-        if middle <= usual if is_usual else fits(middle):
-            low = middle
-        else:
-            high = middle
-    return lower_request(_round_request(resource, low, before)) if low > 0 else None
-
-
-def _round_request(resource: str, largest: int, before: int) -> int:
-    """Return a request a little below `largest` that reads well, such as 500m for 582m."""
-    if largest % _ROUND_CAPS.get(resource, 1) == 0:
-        return round_down(resource, largest)
-    least = largest * _ROUNDING_KEEPS
-    if largest * 2 >= before:  # less than half of the request counts as harmful
-        least = max(least, before / 2)
-    rounded = (largest - largest % step for step in _ROUND_STEPS.get(resource, ()))
-    return next((value for value in rounded if value >= least), round_down(resource, largest))
+    place = bisect_left(amounts, x=True, key=usual.__ge__ if is_usual else fits)
+    return next(map(lower_request, amounts[place:]), None)
 
 
 class CapRequest(Edit):
@@ -178,10 +163,13 @@ class CapRequest(Edit):
 
     @classmethod
     def of(cls, namespace: str, autoscaler: str, lower: LowerRequest) -> CapRequest:
-        """Create an edit that caps the autoscaler at the request of `lower`, rounded down."""
-        unit = _ROUND_CAPS.get(lower.resource, 1)
-        after = lower.after - lower.after % unit or lower.after
-        return cls(namespace, autoscaler, lower.container, lower.resource, lower.before, after)
+        """Create an edit that caps the autoscaler at the request of `lower`."""
+        amounts = lower.before, lower.after
+        return cls(namespace, autoscaler, lower.container, lower.resource, *amounts)
+
+    def milder(self) -> list[Self]:
+        amounts = lower_requests(self.resource, self.before)
+        return [replace(self, after=each) for each in amounts if each > self.after]
 
     @property
     def message(self) -> str:
@@ -258,11 +246,16 @@ class LowerPodRequest(PodEdit):
         summed = (
             cluster.view(pod.with_spec(resources=None)).spec_requests.get(resource, 0) - overhead
         )
-        edit = cls(resource, before, free - overhead)
+        amounts = (each for each in lower_requests(resource, before) if each <= free - overhead)
+        edit = cls(resource, before, max(next(amounts, 0), summed))
         if not max(summed, 1) <= edit.after < before:
             return None
         fits = cluster.view(edit.apply_to_pod(pod)).spec_requests.get(resource, 0) <= free
         return edit if fits else None
+
+    def milder(self) -> list[Self]:
+        amounts = lower_requests(self.resource, self.before)
+        return [replace(self, after=each) for each in amounts if each > self.after]
 
     @property
     def message(self) -> str:

@@ -6,7 +6,9 @@ from typing import ClassVar, Self, cast
 from kschedx.api.json_patch import apply_patch, json_patch
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
+from kschedx.api.quantity import PODS, exact
 from kschedx.api.record import replace
+from kschedx.api.round_amounts import round_amounts
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.strategy import StrategyChange
@@ -22,6 +24,7 @@ from kschedx.cluster.ownership import (
     top_controller_of,
     workload_kind,
 )
+from kschedx.cluster.quotas import counted_resource
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.gates import GATES
@@ -328,7 +331,17 @@ class RaiseQuota(KeyedEdit):
     """The ResourceQuota, as "namespace/name"."""
     resource: str
     """The resource's name in the quota, such as "count/replicasets.apps"."""
-    hard: str
+    before: int
+    """The present limit, in millicores for cpu and in whole units otherwise."""
+    after: int
+
+    @property
+    def hard(self) -> str:
+        return exact(counted_resource(self.resource), self.after)
+
+    def milder(self) -> list[Self]:
+        amounts = round_amounts(counted_resource(self.resource), self.before, self.after)
+        return [replace(self, after=each) for each in amounts]
 
     def message_in(self, namespace: str) -> str:
         quota = relative_name(self.quota, namespace)
@@ -391,6 +404,10 @@ class ReduceReplicas(KeyedEdit):
                 return None
         key = f"{workload.namespace}/{workload.name}"
         return cls(workload.kind, key, workload.replicas, len(running))
+
+    def milder(self) -> list[Self]:
+        counts = reversed([*round_amounts(PODS, self.after, self.before)])
+        return [replace(self, after=count) for count in counts]
 
     @property
     def scales_to(self) -> int:
