@@ -251,7 +251,7 @@ def _outcome(fix: Fix, words: Wording, *, starts_rollout: bool) -> Iterator[str]
             effects.append(f"{'In addition,' if effects else 'As a result,'} {dip.clause}.")
     yield from map(str, effects)
     if fix.is_estimate:
-        yield f"That number is an estimate from the requests of {fix.uncounted_pods} waiting pods."
+        yield "That number is an estimate from the requests of the waiting pods."
     elif fix.uncounted_pods:
         yield f"Not checked: how many of the {fix.uncounted_pods} waiting pods this helps."
     if fix.effects is None and fix.nodes and not fix.complete:

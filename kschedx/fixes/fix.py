@@ -142,12 +142,14 @@ class Fix(Record):
         return replace(
             self,
             outcome=outcome,
+            nodes=self.nodes or (outcome.nodes[:1] if outcome.placed else ()),
             result=self.result or _result(outcome, self.nodes),
             evicts=outcome.victims,
             waiting_count=outcome.waiting if is_counted else None,
             placed_count=outcome.placed if is_counted else None,
             other_placed_count=len(outcome.others_placed),
             complete=outcome.reaches_goal,
+            is_estimate=self.is_estimate and not outcome.reaches_goal,
         )
 
     def with_harm(self, harm_in: Callable[[str], str], namespace: str) -> Self:
@@ -238,14 +240,18 @@ def _result(outcome: Outcome, nodes: Sequence[str]) -> str:
     """Return the outcome for programs that read `Fix.result`."""
     if outcome.not_checked:
         return f"not checked: {outcome.not_checked}"
-    if not nodes and outcome.replaces_pods:
+    if not (nodes or outcome.waiting) and outcome.replaces_pods:
         return (
             f"{outcome.ready} of {outcome.wanted} new pods get ready"
             if outcome.stop
             else ("the rollout completes")
         )
-    names = dict.fromkeys("the new node" if is_new_node(n) else n for n in nodes or outcome.nodes)
+    names = dict.fromkeys(
+        "the new node" if is_new_node(n) else n for n in nodes or outcome.nodes[:1]
+    )
     result = f"fits {join_names(list(names), 'or')}" if names else "no node found"
+    if outcome.replaces_pods and outcome.stop is None and names and outcome.waiting == 1:
+        return f"{result}, and the rollout completes"
     if outcome.waiting <= 1:
         return result if outcome.waiting or names else "no pod waits"
     every = agree(outcome.waiting - 1, "both", f"all {outcome.waiting}")

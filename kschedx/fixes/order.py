@@ -99,6 +99,12 @@ def _solves_all(fix: Fix) -> bool:
     return fix.replayed and fix.complete and not (fix.extra or ReduceReplicas.code in fix.codes)
 
 
+def _causes_outage(fix: Fix) -> bool:
+    """Return whether preemption takes all replicas of a workload at once."""
+    lost = fix.outcome.preempted if fix.outcome else ()
+    return any(1 < len(each.pods) == each.of for each in lost)
+
+
 def _outranks(tested: Fix, other: Fix) -> bool:
     """Return whether a fix that reaches the goal comes before another, whatever their approaches.
 
@@ -110,7 +116,8 @@ def _outranks(tested: Fix, other: Fix) -> bool:
     if other.replayed:
         may_fail = other.outcome and not (other.outcome.not_checked or other.complete)
         gives_up = bool(may_fail) or ReduceReplicas.code in other.codes
-        return gives_up and tested.approach < Approach.DISTURB
+        spares = _causes_outage(other) and not tested.evicts and MovePod.code in tested.codes
+        return spares or (gives_up and tested.approach < Approach.DISTURB)
     if other.outcome is not None:  # it only waits
         return not other.outcome.reaches_goal
     if other.approach is Approach.RECREATE:

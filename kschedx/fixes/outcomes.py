@@ -4,6 +4,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.work import Allowance, SearchKind
 from kschedx.cluster.views import ClusterView
+from kschedx.fixes.amounts import least
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.edit import Edits, PodEdit, apply_all
 from kschedx.fixes.edits.moves import MovePod
@@ -49,6 +50,19 @@ class Outcomes:
     def tested(self, fix: Fix, pod: Pod) -> Fix:
         """Return the fix with its outcome."""
         return fix.with_outcome(self.of(fix.edits, pod))
+
+    def with_least_amounts(self, fix: Fix, pod: Pod) -> Fix:
+        """Return the fix with the least amounts that reach the goal, and with its outcome."""
+        edits, outcome = fix.edits, self.of(fix.edits, pod)
+        if outcome and outcome.stop and not (outcome.reaches_goal or outcome.not_checked):
+            edits = tuple(edit.for_more(outcome.wanted - outcome.ready or 1) for edit in edits)
+        goal = self.of(edits, pod)
+        if goal is None or not goal.reaches_goal or not any(edit.milder() for edit in edits):
+            return self.tested(fix, pod)
+        if goal.is_matched_by(self.of((), pod)):  # waiting would do, so any amount seems enough
+            return self.tested(fix, pod)
+        edits = least(edits, lambda milder: goal.is_matched_by(self.of(milder, pod)))
+        return self.tested(fix if edits == fix.edits else replace(fix, edits=edits, nodes=()), pod)
 
     def _course(self, edits: Edits, pod: Pod) -> Course:
         course = Course.of(self.control_plane, self.cluster.snapshot, pod)

@@ -242,7 +242,8 @@ class _PodProblem(FixProblem[Trial]):
         """Return the fix with as many new nodes as all waiting pods need, and with its outcome."""
         if AddNode.code in fix.codes:
             fix = self._for_all_waiting(fix)
-        return self.hints.outcomes.tested(fix, self.pod) if self.hints.outcomes else fix
+        outcomes = self.hints.outcomes
+        return outcomes.with_least_amounts(fix, self.pod) if outcomes else fix
 
     def _judged(self, fix: Fix) -> Fix | None:
         """Return a simulated fix with the harm in its outcome; None if it gets no pod further."""
@@ -430,8 +431,4 @@ class _PodProblem(FixProblem[Trial]):
         plan = plan_nodes(node, [*pods, *rivals], cluster, self.scheduler)
         place = fix.edits.index(node)
         edits = (*others[:place], *plan.edits, *others[place:])
-        if plan.is_estimate:
-            count = len(plan.placed)
-            note = f"That number is an estimate from the requests of {count} waiting pods."
-            return replace(fix, edits=edits, is_estimate=True, notes=(*fix.notes, note))
-        return replace(fix, edits=edits)
+        return replace(fix, edits=edits, is_estimate=plan.is_estimate)

@@ -106,7 +106,7 @@ def _share(outcome: Outcome) -> str:
 
 def _growth(outcome: Outcome, verb: str) -> str:
     """Return a clause such as "Karpenter adds 2 nodes"; empty if no autoscaler adds any."""
-    low, high = sorted(sum(p.count for p in end.added_nodes) for end in (outcome, outcome.best))
+    low, high = sorted((outcome.added_count, outcome.best.added_count))
     names = join_names(sorted({pool.autoscaler for pool in outcome.added_nodes}))
     nodes = agree(high, "a node", f"{low} to {high} nodes" if low < high else f"{high} nodes")
     return f"{names} {verb} {nodes}" if names else ""

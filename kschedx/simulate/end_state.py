@@ -59,7 +59,7 @@ class _EndState(Record, dict=True):
             lowest_ready=self._lowest_ready(),
             waiting=waiting,
             placed=max(0, waiting - lacking),
-            replaces_pods=len(self._updated(with_node)) < len(with_node),
+            replaces_pods=len(self._updated(with_node)) < len(with_node) or self._restarts_pods,
             stop=self._stop(),
             added_nodes=tuple(self._added_nodes()),
             evictions=tuple(self._evictions()),
@@ -106,6 +106,14 @@ class _EndState(Record, dict=True):
     @cached_property
     def _own_events(self) -> list[SimulationEvent]:
         return list(filter(self._owns, self.world.events))
+
+    @property
+    def _restarts_pods(self) -> bool:
+        deleted = (event.pod for event in self._own_events if event.code == "deleted")
+        stops = any(
+            self.before.has(live) and self.before.store.pods[live.key].node for live in deleted
+        )
+        return stops and self._wanted >= self._wanted_before
 
     def _lowest_ready(self) -> int:
         first = pods_under(self.owner, self.world.initial.store)

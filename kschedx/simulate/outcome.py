@@ -127,6 +127,20 @@ class Outcome(Record):
         known = (each for each in self.preempted if each.returning is not None)
         return sum(len(each.pods) - (each.returning or 0) for each in known)
 
+    def is_matched_by(self, other: Outcome | None) -> bool:
+        """Return whether another outcome reaches the goal for as many pods, at no higher cost."""
+        return (
+            other is not None
+            and other.reaches_goal
+            and len(other.victims) <= len(self.victims)
+            and len(other.others_placed) >= len(self.others_placed)
+            and other.added_count <= self.added_count
+        )
+
+    @property
+    def added_count(self) -> int:
+        return sum(pool.count for pool in self.added_nodes)
+
     @classmethod
     def worst_of(cls, outcomes: Iterable[Outcome]) -> Outcome:
         """Return the worst of the ends that Kubernetes allows, with the best if that differs."""

@@ -150,9 +150,7 @@ def test_fix_deletes_the_pod_of_an_abandoned_revision() -> None:
     first = explanation.fixes.items[0]
     assert first.nodes == ("n1",)
     assert first.message == "delete default/db-0, to be recreated by the controller"
-    assert first.result == (
-        "StatefulSet db recreates it with revision db-r2, which fits n1, and the rollout completes"
-    )
+    assert first.result == "fits n1 (all 3 waiting pods of StatefulSet db)"
     assert first.steps[0].command == "kubectl delete pod -n default db-0"
 
 

@@ -238,8 +238,8 @@ EXPECTED: Final[dict[str, Expected]] = {
             "maxUnavailable 1 is used up",
             "edge-a uses on n1",
         ),
-        fixes=("set-strategy", "leave-host-network"),
-        spares=("drop-host-port", "delete-pods"),
+        fixes=("add-node", "leave-host-network"),
+        spares=("drop-host-port", "delete-pods", "set-strategy"),  # that helps 2 of the 3 pods
     ),
     "p02-host-port-on-a-single-node": Expected(
         "default/monitor-2-b",
@@ -351,7 +351,7 @@ EXPECTED: Final[dict[str, Expected]] = {
     "v15-claim-for-one-pod-held-by-a-lesser": Expected(
         "default/b",
         "preemption-will-help",
-        ("ReadWriteOncePod", "would evict pod a"),
+        ("ReadWriteOncePod", "would evict the only pod of ReplicaSet vault-1"),
     ),
     "v17-class-deleted-after-binding": Expected(
         "default/db", "full-now", ("requests 500m cpu, and n1 has none free",)
@@ -425,7 +425,8 @@ EXPECTED: Final[dict[str, Expected]] = {
         "placement-excludes-all",
         ("(maxSkew 1). Each worker has one pod, and cp1 has none",),
         fixes=("honor-taints-in-spread",),
-        helps=(("honor-taints-in-spread", 4, 4), ("raise-max-skew", 3, 4)),
+        helps=(("honor-taints-in-spread", 4, 4),),
+        spares=("raise-max-skew",),  # that helps 3 of the 4 pods
         shows=("cp1 cannot take the pod",),
     ),
     "t04-both-revisions-counted": Expected(

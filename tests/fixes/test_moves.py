@@ -45,7 +45,7 @@ def test_harmless_move_comes_before_a_new_node(run):
     assert (
         "1. Move a pod of Deployment web off a (cordon, evict, uncordon). "
         "It fits elsewhere, and 1 of its 2 pods stays Ready. "
-        "This pod then fits there. 2. Add a node"
+        "The pod then fits there. 2. Add a node"
     ) in flat(screen)
 
 
@@ -156,7 +156,9 @@ def test_other_waiting_pod_is_included_if_there_is_room_for_both(run):
         pod("rival", "3"),
     ]
 
-    assert "That includes room for 1 other waiting pod" in flat(run(items, "why", "waits"))
+    assert "Both waiting pods then fit, including one of another workload." in flat(
+        run(items, "why", "waits")
+    )
 
 
 PINNED = {"nodeSelector": {HOST: "a"}, "volumes": [{"name": "data", "hostPath": {"path": "/d"}}]}

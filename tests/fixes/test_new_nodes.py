@@ -10,7 +10,6 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.cluster.new_nodes import per_node_labels
-from kschedx.fixes.fix import NEEDED_TOO
 from kschedx.fixes.new_nodes import node_like
 from kschedx.fixes.pods import fixes_for_pod
 from tests.builders import cluster, node, pod, setup, snapshot
@@ -34,7 +33,7 @@ def full(host: Node, spec: Mapping[str, Any] | None = None) -> tuple[Object, ...
 
 def new_nodes(*objects: Object) -> list[str]:
     """Return the fixes that add a node, apart from those for a second cause."""
-    fixes = (fix for fix in fixes_for(*objects).items if str(NEEDED_TOO) not in fix.sentences)
+    fixes = (fix for fix in fixes_for(*objects).items if "second cause" not in fix.text)
     return [fix.message for fix in fixes if "add-node" in fix.codes]
 
 

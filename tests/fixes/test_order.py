@@ -22,6 +22,8 @@ TIED_TO_A_ZONE = {"volume-in-zone", "volume-unreachable"}
 """The diagnoses of a pod whose data is in a zone without room. No change of the pod moves it."""
 KEPT_APART = {"kept-apart", "more-replicas-than-domains"}
 """The diagnoses of a pod whose anti-affinity leaves it no node. A new one keeps the rule."""
+ONE_FOR_EACH_NODE = {"pod-to-be-apart-from", "host-port-taken"}
+"""The causes for which a rollout needs a node for each replica."""
 HARDWARE = ("kubernetes.io/arch=", "kubernetes.io/os=", "accelerator=", "pool=")
 """The labels of machines that a pod cannot do without."""
 
@@ -42,6 +44,7 @@ def test_new_node_is_first_only_if_no_suitable_node_has_room(name: str) -> None:
         for each in diagnoses
         if each["code"] not in FULL | TIED_TO_A_ZONE | KEPT_APART
         and not (each["code"] == "spread-blocked" and each["reason"].endswith("too full"))
+        and not (each["code"] == "rollout-stuck" and each["facts"]["cause"] in ONE_FOR_EACH_NODE)
         and not (each["code"] == "no-matching-node" and any(k in each["reason"] for k in HARDWARE))
     ] == []
 

@@ -27,11 +27,11 @@ def first_fix(wanted: Pod, *others: Object) -> Fix:
     return fixes.items[0]
 
 
-def test_they_are_placed_one_after_the_other() -> None:
+def test_uncordon_comes_with_the_nodes_that_the_other_pods_need() -> None:
     fix = first_fix(waiting("a"), waiting("b"), waiting("c"))
 
-    assert (fix.waiting_count, fix.placed_count) == (3, 2)
-    assert fix.result == "fits n1 (2 of the 3 waiting pods of ReplicaSet web-1)"
+    assert fix.message == "uncordon n1 and add one node like n1 (4 cpu, 8Gi)"
+    assert fix.result == "fits n1 (all 3 waiting pods of ReplicaSet web-1)"
     both = first_fix(waiting("a"), waiting("b"))
     assert both.result == "fits n1 (both waiting pods of ReplicaSet web-1)"
 
@@ -57,7 +57,8 @@ def full(count: int, nodes: int = 1, cpu: str = "4") -> tuple[Fix, ...]:
 def test_many_are_counted_too() -> None:
     fix = first_fix(*(waiting(f"p{i:03}") for i in range(400)))
 
-    assert (fix.waiting_count, fix.placed_count) == (400, 2)
+    assert (fix.waiting_count, fix.placed_count) == (400, 400)
+    assert fix.message.startswith("uncordon n1 and add 199 nodes")
 
 
 def test_new_nodes_are_for_all_of_them() -> None:
@@ -67,10 +68,10 @@ def test_new_nodes_are_for_all_of_them() -> None:
     )
 
 
-def test_nodes_for_too_many_are_estimated() -> None:
+def test_estimate_for_very_many_is_simulated() -> None:
     assert full(601)[0].sentences == (
         "Add 301 nodes like n0 (4 cpu, 8Gi).",
-        "That number is an estimate from the requests of 601 waiting pods.",
+        "All 601 waiting pods then fit.",
     )
 
 

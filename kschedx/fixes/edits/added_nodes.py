@@ -116,6 +116,9 @@ class AddNode(Edit):
     def milder(self) -> list[Self]:
         return [replace(self, count=count) for count in range(1, self.count)]
 
+    def for_more(self, pods: int) -> Self:
+        return replace(self, count=self.count + pods, count_at_once=0)
+
     def provider_taints(self, like: Node) -> tuple[Taint, ...]:
         """Return the taints that the cloud provider adds to a node with the new node's labels."""
         return tuple(

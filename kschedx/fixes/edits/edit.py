@@ -288,6 +288,10 @@ class Edit(Record):
         """Return the versions of the edit whose amount changes less, the mildest first."""
         return ()
 
+    def for_more(self, pods: int) -> Self:
+        """Return a version whose amount is enough for this many more pods, if any amount is."""
+        return self
+
     @property
     def message(self) -> str:
         """The edit as a short instruction, without a full stop."""

@@ -6,6 +6,7 @@ from typing import ClassVar, Final, Self
 from kschedx.api.node import Node, Taint
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import PODS, exact
+from kschedx.api.record import replace
 from kschedx.api.words import few_names, join_names
 from kschedx.cluster.node_kinds import is_dedicated_control_plane
 from kschedx.cluster.references import ObjectIdentity
@@ -127,6 +128,12 @@ class RaiseMaxPods(NodeEdit):
     code: ClassVar[str] = "raise-max-pods"
     before: int
     after: int
+
+    def milder(self) -> list[Self]:
+        return [replace(self, after=after) for after in range(self.before + 1, self.after)]
+
+    def for_more(self, pods: int) -> Self:
+        return replace(self, after=self.after + pods)
 
     @property
     def message(self) -> str:

@@ -67,6 +67,12 @@ class LowerRequest(PodEdit):
         amounts = () if is_meant else lower_requests(self.resource, self.before)
         return [replace(self, after=each) for each in amounts if each > self.after]
 
+    def for_more(self, pods: int) -> Self:
+        amounts = lower_requests(self.resource, self.before)
+        harmless = (each for each in amounts if each * 2 >= self.before or self.replaces_default)
+        is_meant = self.corrects_unit or self.as_in
+        return self if is_meant else replace(self, after=min((self.after, *harmless)))
+
     @property
     def message(self) -> str:
         before, after = exact(self.resource, self.before), exact(self.resource, self.after)

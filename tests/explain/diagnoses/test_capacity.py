@@ -195,7 +195,7 @@ CASES: dict[str, tuple[tuple[Object, ...], str, str]] = {
             wanted(priority=1),
         ),
         "nodes-full",
-        "which breaks disruption budget db.",
+        "That breaks disruption budget db.",
     ),
     "room is about to be free": (
         (node("a"), full(metadata=ends_at("09:00:20")), wanted()),

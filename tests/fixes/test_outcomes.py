@@ -1,0 +1,145 @@
+"""What a fix, or waiting, promises for the whole workload."""
+
+import json
+
+import pytest
+
+from tests.form import flat
+from tests.questions import ask
+from tests.simulate.clusters import budget, daemon_set, deployment, node, pod, stateful_set
+
+HOST = "kubernetes.io/hostname"
+
+
+@pytest.fixture
+def why(tmp_path):
+    """`why(objects, target)` returns the screen, and the explanation from JSON."""
+
+    def answer(items, target):
+        file = tmp_path / "cluster.json"
+        file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+        question = "why", target, "-f", str(file), "--complete"
+        report = json.loads(ask(*question, "-o", "json").out)
+        return flat(ask(*question).out), report["explanations"][0]
+
+    return answer
+
+
+def cordoned(name):
+    return node(name) | {"spec": {"unschedulable": True}}
+
+
+def apart(name, key=HOST):
+    term = {"labelSelector": {"matchLabels": {"app": name}}, "topologyKey": key}
+    return {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+
+
+def preempting(waiting):
+    """Three nodes with two pods of scorer each, and pods of a higher priority that wait."""
+    victims = deployment("scorer", "2", *"aabbcc")
+    return [*map(node, "abc"), *victims, *deployment("run", "3", *[""] * waiting, priority=9)]
+
+
+def test_waiting_names_the_victims_of_all_pods(why):
+    screen, found = why(preempting(4), "deploy/run")
+
+    assert "Preemption helps only 3 of the 4 waiting pods." in screen
+    assert "The scheduler would evict all 6 pods of Deployment scorer" in screen
+    assert "They then fit no node." in screen
+    (lost,) = found["waitingOutcome"]["evictions"]
+    assert (len(lost["pods"]), lost["of"], lost["returning"]) == (6, 6, 0)
+
+
+def test_waiting_is_no_fix_if_it_helps_a_part_and_another_helps_all(why):
+    screen, found = why(preempting(4), "deploy/run")
+
+    assert "1. Wait" not in screen
+    assert found["fixes"]["items"][0]["outcome"]["reachesGoal"]
+
+
+def test_budget_that_allows_each_preemption_is_broken_by_all_together(why):
+    allows_two = budget("scorer", "scorer", maxUnavailable=2)
+    allows_two["status"] = {"disruptionsAllowed": 2}
+
+    one, two = (why([*preempting(count), allows_two], "deploy/run") for count in (1, 2))
+
+    assert "That breaks no disruption budget." in one[0]
+    assert "That breaks disruption budget scorer." in two[0]
+    assert two[1]["waitingOutcome"]["brokenBudgets"] == ["default/scorer"]
+
+
+def test_priority_of_a_daemon_set_names_every_victim_and_yields_to_a_move(why):
+    busy = [*map(node, "abcde"), *deployment("cart", "3500m", "a", "b")]
+    agent = daemon_set("agent", "1", "a", "b", "c", "d", "e")
+    for waiting in agent[1:3]:
+        field = {"key": "metadata.name", "operator": "In", "values": [waiting["spec"]["nodeName"]]}
+        terms = {"nodeSelectorTerms": [{"matchFields": [field]}]}
+        del waiting["spec"]["nodeName"]
+        waiting["spec"]["affinity"] = {
+            "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}
+        }
+        waiting["status"] = {"phase": "Pending"}
+    roomy = [node(name, "8") if name in "de" else node(name) for name in "abcde"]
+
+    screen, _ = why([*roomy, *busy[5:], *agent], "ds/agent")
+
+    assert "1. Move 2 pods" in screen
+    assert "It then evicts both pods of Deployment cart." in screen
+
+
+def test_fewer_replicas_come_after_new_nodes_and_say_that_no_rollout_could_run(why):
+    items = [*map(node, "abc"), *deployment("anti", "1", *"abc", "", affinity=apart("anti"))]
+
+    screen, found = why(items, "deploy/anti")
+
+    first, *others = found["fixes"]["items"]
+    (fewer,) = (fix for fix in others if fix["steps"][0]["code"] == "reduce-replicas")
+    assert first["steps"][0]["code"] == "add-node"
+    assert first["outcome"]["nextRollout"] is None  # with 4 replicas, one may be unavailable
+    assert fewer["outcome"]["nextRollout"]["code"] == "no-node"
+    assert "The next rollout would stop: its first pod fits no node." in screen
+
+
+def test_empty_cordoned_node_comes_before_a_new_node(why):
+    items = [node("a"), cordoned("b"), *deployment("web", "3", "a", "")]
+
+    assert "1. Uncordon b" in why(items, "deploy/web")[0]
+
+
+def test_rollout_that_a_fix_starts_frees_room_for_the_waiting_pods(why):
+    items = [*map(node, "ab"), *deployment("web", "2500m", "a", "b", "", "")]
+
+    _, found = why(items, "deploy/web")
+
+    (lower,) = (f for f in found["fixes"]["items"] if f["steps"][0]["code"] == "lower-request")
+    assert lower["message"].endswith("from 2500m to 1500m")
+    assert (lower["outcome"]["ready"], lower["outcome"]["wanted"]) == (4, 4)
+
+
+def test_nodes_are_also_for_the_pods_that_a_stateful_set_has_not_created(why):
+    item, *pods = stateful_set("db", "3", "a", "", "", "")
+
+    screen, _ = why([node("a"), item, *pods[:2]], "sts/db")
+
+    assert "1. Add 3 nodes like a (4 cpu, 16Gi). All 3 waiting pods then fit." in screen
+
+
+def test_every_waiting_pod_that_its_controller_keeps_is_deleted(why):
+    on_delete = {"updateStrategy": {"type": "OnDelete"}, "podManagementPolicy": "Parallel"}
+    tainted = node("a") | {"spec": {"taints": [{"key": "db", "effect": "NoSchedule"}]}}
+
+    _, found = why([tainted, *stateful_set("db", "1", "", "", workload_spec=on_delete)], "sts/db")
+
+    fix = found["fixes"]["items"][0]
+    assert fix["steps"][-1]["command"] == (
+        "kubectl delete pod -n default db-0 && kubectl delete pod -n default db-1"
+    )
+    assert fix["outcome"]["ready"] == 2
+
+
+def test_bare_pod_is_a_workload_of_its_own(why):
+    _, found = why([cordoned("a"), pod("waits", "1")], "waits")
+
+    outcome = found["fixes"]["items"][0]["outcome"]
+    assert outcome["workload"] == {"kind": "Pod", "namespace": "default", "name": "waits"}
+    assert (outcome["waiting"], outcome["placed"], outcome["stop"]) == (1, 1, None)
