@@ -1,10 +1,10 @@
 """The `preempt` command's answer: whether evicting other pods makes room for a pod.
 
-It also says where the replacements of the evicted pods would run, which priority would help, and
-what to do next.
+A dry run for one pod shows how the scheduler chooses. A simulation shows what happens to all
+waiting pods of the workload, and to their victims.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.answers.limited import with_work_limit
@@ -23,6 +23,7 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.accounting import resize_may_evict
 from kschedx.cluster.names import workload_name
 from kschedx.cluster.ownership import pods_of, template_owner
+from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import PodReference
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
@@ -37,12 +38,14 @@ from kschedx.fixes.candidates import (
     higher_priorities,
     nodes_without_partner,
 )
-from kschedx.fixes.edits.edit import Approach
+from kschedx.fixes.edits.edit import Approach, Wording
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.movable import work_seconds
+from kschedx.fixes.promises import Action, promise
 from kschedx.reports.preempt import PreemptReport, preempt_report
-from kschedx.reports.victims import EvictedPod, HigherPriority
+from kschedx.reports.victims import EvictedPod, HigherPriority, VictimRow
+from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_PRIORITIES: Final = 20
@@ -61,7 +64,7 @@ class PreemptQuestion(Record):
 
 @with_work_limit
 def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> PreemptReport:
-    """Simulate preemption for one pod.
+    """Replay preemption for one pod, and simulate it for its workload.
 
     A pod that is already on a node is treated as if it were not scheduled yet. Raises KschedxError
     unless exactly one pod matches the target, and the PriorityClass exists.
@@ -91,6 +94,7 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
         is_class_assumed=assumed is not None,
         nomination=nomination_of(view, replay.cluster, scheduler) if assumed is None else None,
         taken_at=snapshot.taken_at or "",
+        outcome=_outcome(assumed, pod, replay),
         usable=evidence.funnel.left_nodes,
         place=evidence.home.name(evidence.funnel.left_nodes),
     )
@@ -99,9 +103,36 @@ def preempt(snapshot: Snapshot, question: PreemptQuestion, setup: Setup) -> Pree
     edit = assumed if report.nominated else None
     if report.may_need_priority:
         edit, report = _with_higher_priority(report, attempt, replay, setup)
-    if not question.with_fixes or pod.spec.node_name or (attempt.winners and assumed is None):
+    report = _with_promise(report, Wording(pod, cluster, pod.namespace))
+    needs_nothing = attempt.winners and assumed is None and not report.helps_only_some
+    if not question.with_fixes or pod.spec.node_name or needs_nothing:
         return report
+    if assumed is None and report.helps_only_some:
+        edit = _lowest_for_all(_priorities(view, cluster, report), pod, replay)
     return replace(report, fixes=_fixes(report, edit, pod, replay))
+
+
+def _outcome(assumed: RaisePriority | None, pod: Pod, replay: Replay) -> Outcome | None:
+    if replay.outcomes is None or pod.key not in replay.cluster.waiting:
+        return None
+    changes = assumed is not None and assumed.class_name != pod.spec.priority_class_name
+    return replay.outcomes.simulate((assumed,) if assumed and changes else (), pod)
+
+
+def _with_promise(report: PreemptReport, words: Wording) -> PreemptReport:
+    """Add the sentences on the outcome, and the table of its victims or those of the dry run."""
+    outcome, pods = report.told_outcome, words.cluster.snapshot.all(Pod)
+    rows = [VictimRow.of_dry_run(each, words.namespace) for each in report.victims]
+    if outcome is not None and (outcome.victims or not outcome.not_checked):
+        rows = []
+        for lost in outcome.preempted:
+            work = max(work_seconds(pods[key], words.cluster) for key in lost.pods)
+            rows.append(VictimRow.of(lost, work, words.namespace))
+    sentences = tuple(promise(outcome, words, Action.PREEMPT)) if outcome else ()
+    if outcome is None and rows and not report.on_node:
+        sentences = ("Not checked: what other waiting pods of its workload would evict.",)
+    rows.sort(key=lambda row: -row.lost)
+    return replace(report, promise=sentences, victim_rows=tuple(rows))
 
 
 def _class_named(name: str, pod: Pod, snapshot: Snapshot) -> RaisePriority | None:
@@ -132,19 +163,27 @@ def _try(edit: RaisePriority, pod: Pod, replay: Replay) -> Attempt:
 def _with_higher_priority(
     report: PreemptReport, attempt: Attempt, replay: Replay, setup: Setup
 ) -> tuple[RaisePriority | None, PreemptReport]:
-    """Return the lowest priority with which the pod preempts, and the report that tells of it."""
+    """Return the lowest priority that helps, and the report that tells of it."""
     pod = replay.snapshot.all(Pod)[attempt.pod.key]
     cluster = as_new_pod(pod, replay.cluster)[1]
-    edits = list(higher_priorities(attempt.pod, cluster, report.usable))
-    for edit in (*edits[:_MAX_PRIORITIES], *edits[_MAX_PRIORITIES:][-1:]):
-        attempt = _try(edit, pod, replay)
-        if (preemption := attempt.preemption) is not None and preemption.best:
-            chosen = preemption.candidates[preemption.best[0]]
-            budgets = sorted({key for keys in chosen.violated.values() for key in keys})
-            evicted = tuple(_reschedule_victims(attempt, cluster, setup))
-            place = edit.priority_class, edit.priority, chosen.node
-            also = tuple(_higher_classes(edit, pod, replay))
-            higher = HigherPriority(*place, evicted, tuple(budgets), also)
+    edits = _priorities(attempt.pod, cluster, report)
+    for place, lowest in enumerate(edits):
+        attempt = _try(lowest, pod, replay)
+        if attempt.preemption is None or not attempt.preemption.best:
+            continue
+        edit = _lowest_for_all(edits[place:], pod, replay) or lowest
+        tried = attempt if edit is lowest else _try(edit, pod, replay)
+        if tried.preemption is not None and tried.preemption.best:
+            chosen = tried.preemption.candidates[tried.preemption.best[0]]
+            higher = HigherPriority(
+                edit.priority_class,
+                edit.priority,
+                chosen.node,
+                tuple(_reschedule_victims(tried, cluster, setup)),
+                tuple(sorted({key for keys in chosen.violated.values() for key in keys})),
+                tuple(_higher_classes(edit, pod, replay)),
+                _tested(edit, pod, replay),
+            )
             return edit, replace(report, higher_priority=higher)
     nodes = nodes_without_partner(attempt.preemption) if attempt.preemption else ()
     partners = (affinity_partners(attempt.pod, cluster.nodes[name], cluster) for name in nodes)
@@ -152,6 +191,32 @@ def _with_higher_priority(
         workload_name(each.pod, cluster.snapshot, pod.namespace) for p in partners for each in p
     )
     return None, replace(report, no_priority_helps=True, partner=next(names, ""))
+
+
+def _priorities(pod: PodView, cluster: ClusterView, report: PreemptReport) -> list[RaisePriority]:
+    edits = list(higher_priorities(pod, cluster, report.usable))
+    return [*edits[:_MAX_PRIORITIES], *edits[_MAX_PRIORITIES:][-1:]]
+
+
+def _tested(edit: RaisePriority, pod: Pod, replay: Replay) -> Outcome | None:
+    if replay.outcomes is None or pod.key not in replay.cluster.waiting:
+        return None
+    return replay.outcomes.of((edit,), pod)
+
+
+def _lowest_for_all(
+    edits: Sequence[RaisePriority], pod: Pod, replay: Replay
+) -> RaisePriority | None:
+    """Return the first priority with which the workload reaches its goal; None if none does."""
+
+    def is_enough(edit: RaisePriority) -> bool:
+        outcome = _tested(edit, pod, replay)
+        return outcome is not None and outcome.reaches_goal
+
+    # If the highest does not suffice, those in between need no simulation.
+    if edits and (is_enough(edits[0]) or is_enough(edits[-1])):
+        return next(filter(is_enough, edits))
+    return None
 
 
 def _higher_classes(lowest: RaisePriority, pod: Pod, replay: Replay) -> Iterator[str]:
@@ -171,21 +236,33 @@ def _fixes(report: PreemptReport, edit: RaisePriority | None, pod: Pod, replay: 
     fixes = replay.explain(pod, with_fixes=True).explanation.fixes or Fixes()
     if edit is None or edit.class_name == pod.spec.priority_class_name:
         return fixes
-    node = report.higher_priority.node if report.higher_priority else report.nominated[0]
-    evicts = tuple(each.pod.key for each in report.victims)
-    made = steps((edit,), pod, replay.cluster)
-    fix = Fix((edit,), f"fits {node}", (node,), evicts=evicts, steps=made, prices=report.harms)
-    fix = replace(fix, approach=Approach.DISTURB)
-    first = advise(Fixes((fix,)), pod, replay.cluster).items
+    fix = _priority_fix(report, edit, pod, replay)
     others = [each for each in fixes.items if edit.code not in each.codes]
     # A harmless move evicts nobody for good, and a class above all others is the last resort.
-    is_mild = edit.priority_class and not report.broken_budgets
-    last = Approach.MOVE if is_mild else Approach.ADD_CAPACITY
+    breaks_budget = fix.outcome.broken_budgets if fix.outcome else report.dry_run_budgets
+    last = Approach.MOVE if edit.priority_class and not breaks_budget else Approach.ADD_CAPACITY
     before = [each for each in others if each.approach is not None and each.approach <= last]
+    if fix.is_partial:
+        before = [each for each in others if each.replayed and each.complete]
     before = [] if report.is_class_assumed else before[:2]
-    items = *before, *first, *(each for each in others if each not in before)
+    items = *before, fix, *(each for each in others if each not in before)
     avoid = tuple(each for each in fixes.avoid if edit.code not in each.codes)
     return replace(fixes, items=items, avoid=avoid)
+
+
+def _priority_fix(report: PreemptReport, edit: RaisePriority, pod: Pod, replay: Replay) -> Fix:
+    higher, made = report.higher_priority, steps((edit,), pod, replay.cluster)
+    nodes = (higher.node,) if higher else report.nominated[:1]
+    is_told = higher is not None or report.is_class_assumed
+    outcome = report.told_outcome if is_told else _tested(edit, pod, replay)
+    result = f"fits {nodes[0]}" if is_told else ""
+    fix = Fix((edit,), result, nodes if is_told else (), steps=made, approach=Approach.DISTURB)
+    if outcome is None:
+        evicts = tuple(each.pod.key for each in report.victims)
+        fix = replace(fix, evicts=evicts, notes=report.outlook)
+    else:
+        fix = fix.with_outcome(outcome)
+    return advise(Fixes((fix,)), pod, replay.cluster).items[0]
 
 
 def _preempt_in_kueue(
@@ -215,7 +292,7 @@ def _preempt_in_kueue(
 def _reschedule_victims(
     attempt: Attempt, cluster: ClusterView, setup: Setup
 ) -> Iterator[EvictedPod]:
-    """Yield each evicted pod, with the nodes where its replacement would be scheduled.
+    """Yield each victim of the dry run, with the nodes that its replacement fits.
 
     Pods with a higher priority come first.
     """

@@ -167,7 +167,7 @@ class Tools:
         *,
         priority_class: Annotated[str, Field(description="Assume this PriorityClass.")] = "",
     ) -> str:
-        """Show whether preemption can help a Pending pod, and which pods would be evicted.
+        """Show whether preemption can help a Pending pod's workload, and whom it would evict.
 
         If it cannot, name the lowest PriorityClass that would help, and what else to do.
         """

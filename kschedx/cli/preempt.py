@@ -47,10 +47,10 @@ def preempt(
 ) -> int:
     """Show whether preemption can help a Pending pod.
 
-    Lists the pods that the scheduler would evict on each node, which node it would choose and why,
-    and what happens to the evicted pods. If it would evict none, names the lowest PriorityClass
-    with which it would, or says why none helps. For a job that waits for Kueue, such as job/train,
-    it names the workloads that Kueue would evict.
+    Says how many waiting pods of its workload would get a node, which pods would be evicted for
+    them, whether those come back, and which disruption budgets break. If it cannot preempt, names
+    the lowest PriorityClass that helps, or says why none does. For a job that waits for Kueue, such
+    as job/train, it names the workloads that Kueue would evict.
 
     Examples:
       kschedx preempt prod/api-7

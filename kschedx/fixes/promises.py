@@ -29,6 +29,8 @@ class Action(enum.Enum):
     """What the user does to get an outcome. The value is what the workload then completes."""
 
     WAIT = "waiting"
+    PREEMPT = "preemption"
+    """The question of `preempt`, whose table has the victims."""
     FIX = "the rollout"
     NEW_ROLLOUT = "this starts a rollout"
     ROLLBACK = "the rollback"
@@ -43,6 +45,8 @@ def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -
         yield f"Not checked: whether this helps all pods, as {outcome.not_checked}."
     elif action is Action.WAIT:
         yield from _waiting(outcome, words)
+    elif action is Action.PREEMPT:
+        yield from _preempting(outcome, words)
     else:
         hoped = outcome.best if _may_fail(outcome) else outcome
         yield from _with_dip(_effect(hoped, words, action, where), Dip.of(outcome, words))
@@ -166,6 +170,19 @@ def _waiting(outcome: Outcome, words: Wording) -> Iterator[str]:
         yield from _rest(outcome, words)
 
 
+def _preempting(outcome: Outcome, words: Wording) -> Iterator[str]:
+    """Yield how many pods get a node. That first sentence can follow "With PriorityClass x,"."""
+    pods = f"{_all(outcome.waiting)} waiting pods" if outcome.placed == outcome.waiting else ""
+    pods = pods or (_share(outcome) if outcome.best.placed else "no waiting pod")
+    yield (
+        f"{pods} of {outcome.workload} would get a node."
+        if outcome.waiting > 1
+        else (f"{words.pod.key} {'would' if outcome.placed else 'may not'} get a node.")
+    )
+    yield from map(as_sentence, filter(None, [_growth(outcome, "would add")]))
+    yield from _rest(outcome, words)
+
+
 def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str]:
     """Yield who is preempted, which budgets that breaks, and who does not come back."""
     lost, snapshot = outcome.preempted, words.cluster.snapshot
@@ -182,18 +199,18 @@ def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str
         nodes = few_names(sorted({node for each in lost for node in each.nodes}))
         yield f"The scheduler would evict {victims} ({priority}) from {nodes}."
     else:
-        yield f"It then evicts {victims}."
+        yield from () if action is Action.PREEMPT else [f"It then evicts {victims}."]
     if others := [_pods_of(each, words) for each in outcome.evicted_instead]:
         yield f"It may evict {few_names(others, 'or')} instead."
     if broken := [words.name(key) for key in outcome.broken_budgets]:
         yield f"That breaks disruption {noun_and_names('budget', broken)}."
     elif not snapshot.read(PodDisruptionBudget):
         yield "That was not checked against disruption budgets."
-    elif action is Action.WAIT and not outcome.not_checked:
+    elif action in (Action.WAIT, Action.PREEMPT) and not outcome.not_checked:
         yield "That breaks no disruption budget."
     if clause := group_clause(outcome.victims, snapshot, words.namespace):
         yield f"That {clause}."
-    yield from _replacements(outcome, words)
+    yield from () if action is Action.PREEMPT else _replacements(outcome, words)
 
 
 def _replacements(outcome: Outcome, words: Wording) -> Iterator[str]:

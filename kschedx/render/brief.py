@@ -437,10 +437,9 @@ def _of_fixes(
 def _of_preemption(report: PreemptReport) -> Iterator[BriefStatement]:
     if story := " ".join((*report.story, *report.outlook)):
         yield BriefStatement("story", story, "/story")
-    for index, pod in enumerate(report.higher_priority.evicted if report.higher_priority else ()):
-        yield BriefStatement(
-            "victim", f"{pod.pod.key} {pod.fate}", f"/higherPriority/evicted/{index}"
-        )
+    proof = "/higherPriority" if report.higher_priority else ""
+    proof += "/outcome/evictions" if report.told_outcome else "/evicted"
+    yield from _each("victim", (f"{row.pods}: {row.fate}" for row in report.victim_rows), proof)
     if report.fixes is not None:
         yield from _of_fixes(report.fixes.items, (), "/fixes", "items")
     for index, (priority, name, queue) in enumerate(report.evicted_workloads):

@@ -8,6 +8,7 @@ from kschedx.api.record import Record
 from kschedx.api.words import (
     agree,
     as_sentence,
+    begin_sentence,
     best_names,
     few_names,
     format_count,
@@ -30,7 +31,8 @@ from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.fix import Fix, Fixes, fix_by_number
 from kschedx.reports.candidates import RankedCandidate, Shortlist, may_nominate
 from kschedx.reports.report import PodReport, not_replayed
-from kschedx.reports.victims import EvictedPod, HigherPriority
+from kschedx.reports.victims import EvictedPod, HigherPriority, VictimRow
+from kschedx.simulate.outcome import Outcome
 
 COMPARISON: Final = "Compared from left to right; the first difference decides"
 CRITERIA: Final = ("PDB violations", "top priority", "sum, each + 2^31", "pods", "latest start")
@@ -90,7 +92,7 @@ class PreemptReport(PodReport, kw_only=True):
     decided_by: str = ""
     """The criterion that selected the best candidate; empty if there was no choice."""
     evicted: tuple[EvictedPod, ...] = ()
-    """The pods that would be evicted, and what happens to each afterwards.
+    """The pods that would be evicted for this one pod, and what happens to each afterwards.
 
     If `nominated` lists several nodes, these are the pods on the first of them.
     """
@@ -115,6 +117,11 @@ class PreemptReport(PodReport, kw_only=True):
     """The pod's PriorityClass, or the one that is assumed; empty if it has none."""
     is_class_assumed: bool = False
     """Whether `priorityClass` is that of --priority-class."""
+    outcome: Outcome | None = None
+    """How far the pod's whole workload gets with `priorityClass`; null if that was not simulated.
+
+    It has the victims of all waiting pods. The other fields describe the dry run for one pod.
+    """
     higher_priority: HigherPriority | None = None
     """The lowest priority with which the pod would preempt; null unless it needs a higher one."""
     no_priority_helps: bool = False
@@ -123,6 +130,10 @@ class PreemptReport(PodReport, kw_only=True):
     """The node for which the pod has preempted others already; null if there is none."""
     fixes: Fixes | None = None
     """What to do next; null if the pod fits, or if no search for fixes was made."""
+    promise: Hidden[tuple[str, ...]] = ()
+    """The sentences on `told_outcome`. The first says how many pods get a node, if known."""
+    victim_rows: Hidden[tuple[VictimRow, ...]] = ()
+    """All victims, with those first that would not run again."""
     partner: Hidden[str] = ""
     """The workload that the pod's affinity needs, if preemption fails as it would evict that."""
     taken_at: Hidden[str] = ""
@@ -135,10 +146,37 @@ class PreemptReport(PodReport, kw_only=True):
 
     @property
     def solved(self) -> bool:
-        """Whether the pod gets a node, either now or after evictions."""
+        """Whether all waiting pods get a node, either now or after evictions."""
         if self.admission is not None:
             return bool(self.admission.evicts) or not self.admission.finding
+        return self._gets_node and not self.helps_only_some
+
+    @property
+    def _gets_node(self) -> bool:
         return bool(self.winners or (self.nominated and self.enabled)) and not self.undecided_by
+
+    @property
+    def helps_only_some(self) -> bool:
+        """Whether this pod gets a node, and others of its workload may not."""
+        outcome = self.outcome if self._gets_node else None
+        return outcome is not None and not outcome.not_checked and outcome.placed < outcome.waiting
+
+    @property
+    def told_outcome(self) -> Outcome | None:
+        """The outcome that the answer is about, if need be that of a higher priority."""
+        if self.higher_priority is not None:
+            return self.higher_priority.outcome
+        return self.outcome if self._gets_node or self.under_way else None
+
+    @property
+    def _for_all(self) -> str:
+        """The clause on all waiting pods; empty if the dry run for one pod says the same."""
+        outcome = self.told_outcome
+        if outcome is None or outcome.not_checked:
+            return ""
+        is_same = {*outcome.victims} == {each.pod.key for each in self.victims}
+        is_single = outcome.waiting <= 1 and (is_same or self.under_way)
+        return "" if is_single else self.promise[0].removesuffix(".")
 
     @property
     def under_way(self) -> Nomination | None:
@@ -153,7 +191,7 @@ class PreemptReport(PodReport, kw_only=True):
 
     @property
     def victims(self) -> tuple[EvictedPod, ...]:
-        """The pods that would be evicted, if need be with a higher priority."""
+        """The victims of the dry run for one pod, if need be with a higher priority."""
         return self.higher_priority.evicted if self.higher_priority else self.evicted
 
     def fix(self, number: int) -> Fix:
@@ -193,11 +231,15 @@ class PreemptReport(PodReport, kw_only=True):
             scope = ", nor would a higher priority" if self.no_priority_helps else ""
             return f"{cannot_help}{scope}", self._obstacle()
         assumed = f"With PriorityClass {self._priority}, " if self.is_class_assumed else ""
-        return f"{assumed}{key} {self._result()}", ""
+        if self._for_all and not assumed:
+            assumed = f"At its priority, {self._priority}, "
+        return f"{assumed}{self._for_all or f'{key} {self._result()}'}", ""
 
     def _about_higher(self, higher: HigherPriority) -> str:
         now = self._priority if self.is_class_assumed else f"its priority, {self._priority}"
         cannot = f"Preemption cannot help {self.pod.key} at {now}"
+        if self._for_all:
+            return f"{cannot}. With {higher.words}, {self._for_all}"
         if not higher.priority_class:
             return f"{cannot}, or with any existing PriorityClass"
         return f"{cannot}. With {higher.words} it would"
@@ -278,11 +320,12 @@ class PreemptReport(PodReport, kw_only=True):
         if self.not_checked:
             sentences += [as_sentence(cause.message) for cause in self.unchecked[:1]]
         elif self.diagnosis and self.diagnosis != self._headline()[1]:
-            sentences.append(f"It has no node because {self.diagnosis}.")
+            subject = self._name(self.pod.key) if self._for_all else "It"
+            sentences.append(f"{subject} has no node because {self.diagnosis}.")
         if self.error:
             sentences.append(f"The error is {quoted_error(self.error)}.")
         if self.under_way is not None:
-            return tuple(self._wait(self.under_way))
+            return *self._wait(self.under_way), *self._all_evictions()
         sentences += self._evictions()
         if self.unknown_fields:
             sentences.append(f"{ignored_fields_sentence(self.scheduler, self.unknown_fields)}.")
@@ -292,6 +335,8 @@ class PreemptReport(PodReport, kw_only=True):
         """Yield sentences on how the scheduler would choose its victims, or why it finds none."""
         if (higher := self.higher_priority) is not None:
             yield from self._with_higher(higher)
+        elif self._for_all:
+            yield from self._all_evictions()
         elif self.nominated:
             yield from self._choice()
         elif self.partner:
@@ -300,6 +345,13 @@ class PreemptReport(PodReport, kw_only=True):
             group = self.still_rejected[0]
             then = f"{few_names(group.nodes)} would still reject it"
             yield f"After the evictions, {then}: {group.causes[0].subject}."
+
+    def _all_evictions(self) -> Iterator[str]:
+        if (outcome := self.told_outcome) is not None and outcome.victims and self._for_all:
+            nodes = few_names(sorted({node for each in outcome.preempted for node in each.nodes}))
+            pods = format_count(len(outcome.victims), "more pod" if self.under_way else "pod")
+            who = "With the higher priority, the" if self.higher_priority else "The"
+            yield f"{who} scheduler would evict {pods} from {nodes}."
 
     def _wait(self, nomination: Nomination) -> Iterator[str]:
         """Yield sentences on how long a preemption still takes, and whether it will be enough."""
@@ -317,13 +369,16 @@ class PreemptReport(PodReport, kw_only=True):
     def _with_higher(self, higher: HigherPriority) -> Iterator[str]:
         if not self.eligible:
             yield f"With {higher.words} it would preempt."
-        elif not higher.priority_class:
-            top = max(each.pod.priority for each in higher.evicted)
+        elif not higher.priority_class and self.victim_rows:
+            top = max(row.priority for row in self.victim_rows)
             yield f"It would have to outrank pods of priority {top}, with {higher.words}."
         elif self.nothing_to_evict and not self.still_rejected:
             yield f"No pod {f'in {self.place}' if self.place else 'there'} has a lower priority."
-        pods = format_count(len(higher.evicted), "pod")
-        yield f"With the higher priority, the scheduler would evict {pods} from {higher.node}."
+        if self._for_all:
+            yield from self._all_evictions()
+        else:
+            pods = format_count(len(higher.evicted), "pod")
+            yield f"With the higher priority, the scheduler would evict {pods} from {higher.node}."
         if higher.higher_classes:
             yield f"It would also preempt with {join_names(higher.higher_classes, 'or')}."
 
@@ -338,34 +393,33 @@ class PreemptReport(PodReport, kw_only=True):
         if others := [name for name in shortlist if name not in self.nominated]:
             instead = few_names(others, "or")
             yield f"The scheduler compares only some nodes, so it may choose {instead} instead."
-        if best.equals:
+        if best.equals and not (self.outcome and self.outcome.evicted_instead):
             names = few_names([self._name(pod.key) for pod in best.equals], "or")
             yield f"It may evict {names} instead, with the same priority and start time."
 
     @published
     def outlook(self) -> tuple[str, ...]:
-        """Sentences on the disruption budgets that the evictions would break."""
+        """Sentences on what stops other pods, and on the budgets that the evictions break."""
         if self.admission is not None:
             return self.admission.diagnosis.outlook
-        if not self.victims:
-            return ()
+        if (outcome := self.told_outcome) is not None and not outcome.not_checked:
+            is_told = self._for_all and (self.under_way or not self.eligible)
+            return *([begin_sentence(self._for_all)] if is_told else []), *self.promise[1:]
+        return *self.promise, *self._budgets_of_dry_run()
+
+    def _budgets_of_dry_run(self) -> Iterator[str]:
+        if not self.victims or (self.told_outcome and self.told_outcome.victims):
+            return
         if not self.budgets_read:
-            return ("Disruption budgets were not read, so the scheduler may choose another node.",)
-        if not (broken := self.broken_budgets):
-            return ("This breaks no disruption budget.",)
-        return (f"This breaks the disruption {noun_and_names('budget', broken)}.",)
+            yield "Disruption budgets were not read, so the scheduler may choose another node."
+        elif broken := self.dry_run_budgets:
+            yield f"That breaks disruption {noun_and_names('budget', broken)}."
 
     @property
-    def broken_budgets(self) -> list[str]:
+    def dry_run_budgets(self) -> list[str]:
+        """The disruption budgets that the evictions for one pod break."""
         victims = (self.higher_priority,) if self.higher_priority else self.candidates[0].victims
         return sorted({self._name(key) for each in victims for key in each.budgets_violated})
-
-    @property
-    def harms(self) -> tuple[str, ...]:
-        """Sentences on the budgets that the evictions break, and on victims that get no node."""
-        lost = [self._name(v.pod.key) for v in self.victims if v.recreated and not v.nodes]
-        pending = (f"{few_names(lost)} would stay Pending.",) if lost else ()
-        return (*self.outlook, *pending) if self.broken_budgets else pending
 
     def dry_run(self) -> Iterator[TopicParagraph]:
         if self.unchecked:
@@ -393,7 +447,7 @@ class PreemptReport(PodReport, kw_only=True):
         elif len(self.candidates) == 1:
             yield Topic.DECIDED_BY, "there is only one candidate"
         yield from self._ties()
-        for pod in self.evicted:
+        for pod in () if self._for_all else self.evicted:
             yield Topic.THEN, pod.message
         if self.candidates and not self.budgets_read:
             yield (

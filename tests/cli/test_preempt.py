@@ -2,8 +2,11 @@
 
 import json
 
+import pytest
+
 from tests.form import flat, form_faults
 from tests.questions import ask
+from tests.simulate.clusters import budget, deployment, node
 
 EXAMPLE = ("-f", "example:pools")
 
@@ -45,3 +48,88 @@ def test_no_priority_helps_a_pod_whose_selector_is_wrong():
 
     assert "nor would a higher priority: no node has the label" in screen
     assert "1. Select the nodes with eks.amazonaws.com/nodegroup=general" in screen
+
+
+def priority_class(name, value):
+    head = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass"}
+    return head | {"metadata": {"name": name}, "value": value}
+
+
+CLASSES = {"low": 10, "middle": 20, "high": 30, "top": 40}
+
+
+def of_class(name):
+    return {"priorityClassName": name, "priority": CLASSES[name]}
+
+
+@pytest.fixture
+def preempt(tmp_path):
+    """`preempt(class, count, *options)` asks about `count` waiting pods that each need a node.
+
+    Two nodes are held with the class low, and one with the class middle.
+    """
+
+    def answer(name, count, *options):
+        items = [
+            *map(node, "abc"),
+            *map(priority_class, CLASSES, CLASSES.values()),
+            *deployment("scorer", "4", "a", "b", **of_class("low")),
+            *deployment("cache", "4", "c", **of_class("middle")),
+            *deployment("run", "4", *[""] * count, **of_class(name)),
+            budget("scorer", "scorer", minAvailable=1) | {"status": {"disruptionsAllowed": 1}},
+        ]
+        file = tmp_path / "cluster.json"
+        file.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
+        return ask("preempt", "deploy/run", "-f", str(file), "--complete", *options).out
+
+    return answer
+
+
+def victims(outcome):
+    return {each["workload"]["name"]: len(each["pods"]) for each in outcome["evictions"]}
+
+
+def test_present_priority_is_answered_for_all_waiting_pods(preempt):
+    screen = preempt("middle", 3)
+
+    assert form_faults(screen) == []
+    assert flat(screen).startswith(
+        "At its priority, middle (20), only 2 of the 3 waiting pods of Deployment default/run "
+        "would get a node."
+    )
+    assert "both pods of Deployment scorer would stay Pending" in flat(screen)
+    # One eviction alone is within that budget.
+    assert "That breaks disruption budget scorer." in screen
+
+
+def test_priority_that_helps_all_is_offered_if_the_present_one_helps_some(preempt):
+    fixes = json.loads(preempt("middle", 3, "-o", "json"))["fixes"]["items"]
+
+    (fix,) = (each for each in fixes if each["steps"][0]["code"] == "raise-priority")
+    assert "PriorityClass high" in fix["message"]
+    assert fix["outcome"]["reachesGoal"]
+
+
+def test_json_has_the_outcome_beside_the_dry_run_for_one_pod(preempt):
+    report = json.loads(preempt("low", 4, "--priority-class", "top", "-o", "json"))
+
+    outcome = report["outcome"]
+    assert report["message"].startswith("With PriorityClass top (40), only 3 of the 4 waiting pods")
+    assert (outcome["placed"], victims(outcome)) == (3, {"scorer": 2, "cache": 1})
+    assert outcome["brokenBudgets"] == ["default/scorer"]
+    assert len(report["evicted"]) == 1
+
+
+@pytest.mark.parametrize(
+    ("count", "name", "placed"), [(2, "middle", 2), (3, "high", 3), (4, "middle", 2)]
+)
+def test_lowest_priority_that_helps_all_is_named_or_else_the_lowest_that_helps(
+    preempt, count, name, placed
+):
+    higher = json.loads(preempt("low", count, "-o", "json"))["higherPriority"]
+
+    assert (higher["priorityClass"], higher["outcome"]["placed"]) == (name, placed)
+
+
+def test_page_has_the_victims_of_all_waiting_pods(preempt):
+    assert "both pods of Deployment scorer" in preempt("middle", 3, "-o", "html")

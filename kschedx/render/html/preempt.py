@@ -5,7 +5,7 @@ from typing import Final
 from kschedx.api.words import format_count, join_names
 from kschedx.render.html.fixes import fixes_section
 from kschedx.render.html.markup import Markup, tag
-from kschedx.render.html.page import bullets, page, paragraphs, remainder, section, table
+from kschedx.render.html.page import page, paragraphs, remainder, section, table
 from kschedx.reports.candidates import RankedCandidate
 from kschedx.reports.preempt import COMPARISON, CRITERIA, PreemptReport
 
@@ -22,9 +22,10 @@ def render_preempt(report: PreemptReport) -> str:
         for candidate in shown
     ]
     figures = [(_node(candidate), *report.figures(candidate)) for candidate in shown]
+    victims = [(str(row.priority), row.pods, row.fate) for row in report.victim_rows]
     return page(
         report,
-        section("Victims", bullets(f"{each.pod.key} {each.fate}" for each in report.victims)),
+        section("Victims", table("Victims", ["priority", "evicted", "afterwards"], victims)),
         fixes_section(report.fixes) if report.fixes is not None else "",
         section(
             "Candidates",

@@ -5,7 +5,6 @@ from typing import Final
 from rich.text import Text
 
 from kschedx.api.words import format_count, join_names
-from kschedx.cluster.names import relative_name
 from kschedx.explain.forecasts.what_if import Victim
 from kschedx.render import tones
 from kschedx.render.text.fixes import write_what_to_do
@@ -29,7 +28,7 @@ def render_preempt(report: PreemptReport, style: Style) -> str:
     page = Page(style)
     page.prose(report.message, style=tones.of_report(report))
     write_sentences(page, report.story)
-    if report.victims:
+    if report.victim_rows:
         _write_evicted(page, report)
     if rows := report.evicted_workloads:
         page.gap()
@@ -57,21 +56,15 @@ def render_preempt(report: PreemptReport, style: Style) -> str:
 
 
 def _write_evicted(page: Page, report: PreemptReport) -> None:
-    """Write a table of the evicted pods and what happens to each afterwards.
-
-    Pods that would not run again come first, because a long table is cut off.
-    """
-    evicted = sorted(report.victims, key=lambda each: (each.recreated, bool(each.nodes)))
-    rows = [
-        (str(each.pod.priority), relative_name(each.pod.key, report.pod.namespace), each.fate)
-        for each in evicted[:_MAX_VICTIMS]
-    ]
+    """Write a table of the evicted pods, by workload, and what happens to them afterwards."""
+    shown = report.victim_rows[: None if page.style.details else _MAX_VICTIMS]
+    rows = [(str(row.priority), row.pods, row.fate) for row in shown]
     page.gap()
-    write_rows(page, [("priority", "evicted pod", "afterwards"), *rows], right=[0], header=True)
-    if rest := evicted[_MAX_VICTIMS:]:
-        lost = sum(not each.nodes for each in rest)
-        more = format_count(len(rest), "more pod")
-        page.prose(f"and {more}, of which {lost} would not run again", indent=2)
+    write_rows(page, [("priority", "evicted", "afterwards"), *rows], right=[0], header=True)
+    if rest := report.victim_rows[len(shown) :]:
+        lost = sum(row.lost for row in rest)
+        more = format_count(sum(row.count for row in rest), "more pod")
+        page.prose(f"and {more}, of which {lost} may not run again: see --details", indent=2)
 
 
 def _write_candidates(page: Page, report: PreemptReport) -> None:
