@@ -238,7 +238,8 @@ class PreemptReport(PodReport, kw_only=True):
     def _about_higher(self, higher: HigherPriority) -> str:
         now = self._priority if self.is_class_assumed else f"its priority, {self._priority}"
         cannot = f"Preemption cannot help {self.pod.key} at {now}"
-        if self._for_all:
+        outcome = higher.outcome
+        if self._for_all and outcome and not outcome.waiting == outcome.placed == 1:
             return f"{cannot}. With {higher.words}, {self._for_all}"
         if not higher.priority_class:
             return f"{cannot}, or with any existing PriorityClass"

@@ -48,7 +48,9 @@ class _EndState(Record, dict=True):
         first = pods_under(self.owner, self.before.store)
         with_node = [live for live in first if live.node]
         waiting = min(max(len(first), self._wanted) - len(with_node), self._wanted_before)
-        lacking = max(len(self._pods), self._wanted) - sum(bool(live.node) for live in self._pods)
+        # A surge pod that the fix's rollout adds is none of those that waited.
+        needed = max(min(len(first), len(self._pods)), self._wanted)
+        lacking = max(0, needed - sum(bool(live.node) for live in self._pods))
         # A pod that a lower number of replicas removes gets no node, and lacks none.
         waiting -= min(waiting, max(0, self._wanted_before - self._wanted))
         return Outcome(
