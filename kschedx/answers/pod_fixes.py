@@ -212,6 +212,11 @@ class PodFixSearch(Record, dict=True):
     def _with_note_on_pool(self, fix: Fix) -> Fix:
         """Say so if the nodes that a fix adds may be the autoscaler's job."""
         scale_up = self.evidence.scale_up
+        if scale_up and scale_up.adds is False and scale_up.obstacle is None:
+            edits = (
+                replace(e, by_minimum=True) if isinstance(e, AddNode) else e for e in fix.edits
+            )
+            fix = replace(fix, edits=tuple(edits))
         may_be_limit = scale_up and scale_up.event and scale_up.event.may_be_limit
         if scale_up is None or not may_be_limit or fix.codes[0] != AddNode.code:
             return fix

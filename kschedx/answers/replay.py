@@ -137,7 +137,7 @@ class Replay:
         if with_remedies and found.replay_autoscaler and (make := self._make_autoscaler):
             from kschedx.fixes.pools import PoolFixSearch
 
-            search = PoolFixSearch(pod, self.cluster, self.scheduler, make)
+            search = PoolFixSearch(pod, self.cluster, self.scheduler, make, self.outcomes)
             found = replace(found, pool_search=search)
         return within_known(found) if self.snapshot.unknown else found
 

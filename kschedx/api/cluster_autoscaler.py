@@ -9,10 +9,17 @@ from kschedx.api.meta import Struct
 
 STATUS_MAP: Final = "cluster-autoscaler-status"
 """The ConfigMap in which Cluster Autoscaler stores its status, under the key "status"."""
+INITIALIZING: Final = "Initializing"
+SCALE_UP_DELAY: Final = "cluster-autoscaler.kubernetes.io/pod-scale-up-delay"
+"""The annotation with the age that a pod must have before a node is added for it."""
+DAEMON_POD: Final = "cluster-autoscaler.kubernetes.io/daemonset-pod"
+"""The annotation of a pod that runs on every node, although no DaemonSet owns it."""
 
 
 class BackoffInfo(Struct, frozen=True):
     error_code: str = ""
+    error_message: str = ""
+    """Only the well-known phrases of the cloud's message, which may name an account."""
 
 
 class ScaleUpStatus(Struct, frozen=True):
@@ -54,5 +61,7 @@ class ClusterWide(Struct, frozen=True):
 
 class AutoscalerStatus(Struct, frozen=True):
     time: str = ""
+    autoscaler_status: str = ""
+    """"Initializing" until the autoscaler has read its node groups from the cloud; else empty."""
     cluster_wide: ClusterWide = ClusterWide()
     node_groups: tuple[NodeGroupStatus, ...] = ()

@@ -37,6 +37,8 @@ class AddedNode(Record):
     If no existing node serves as a model, as with Karpenter, `like` is the new node itself.
     """
     pods: tuple[str, ...]
+    delay_seconds: Seconds = 0
+    """The time for which the autoscaler waits before it orders the node."""
 
 
 def new_names(cluster: ClusterView) -> Iterator[str]:
@@ -51,8 +53,8 @@ class Autoscaler(Protocol):
     def answer(self, pod: Pod) -> ScaleUp:
         """Predict whether a node is added for the pod."""
 
-    def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
-        """Return the nodes that the autoscaler would add for these pods."""
+    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+        """Return the nodes that it would add for these pods, for each of its random choices."""
 
     def may_add_for(self, pod: Pod) -> bool:
         """Return False only if no node that the autoscaler could add would take the pod.

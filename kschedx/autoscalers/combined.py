@@ -40,18 +40,18 @@ class TwoAutoscalers:
             return answer
         return replace(answer, notes=(*answer.notes, other.headline))
 
-    def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
+    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         """Return all nodes that the two autoscalers would add for these pods.
 
         The second autoscaler gets only the pods for which the first adds no node.
         """
-        ordered = self._first.plan(pods)
+        ordered = self._first.plans(pods)[0]  # Karpenter leaves nothing to chance
         served = {key for added in ordered for key in added.pods}
         left = [pod for pod in pods if pod.key not in served]
         if not left:
-            return ordered
+            return [ordered]
         larger = self._cluster.with_objects([added.node for added in ordered])
-        return [*ordered, *self._second(larger).plan(left)]
+        return [[*ordered, *plan] for plan in self._second(larger).plans(left)]
 
     def may_add_for(self, pod: Pod) -> bool:
         return self._first.may_add_for(pod) or self._second_model.may_add_for(pod)

@@ -57,7 +57,7 @@ def _cluster_autoscaler(
         return None
     if autoscaler_status(snapshot) is None and not _has_cluster_autoscaler_signs(snapshot):
         return None
-    from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
+    from kschedx.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
 
     return partial(NodeGroupAnswers, scheduler=scheduler)
 

@@ -17,7 +17,6 @@ from kschedx.api.record import cached_property, replace
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.autoscalers.autoscaler import AddedNode, new_names
 from kschedx.autoscalers.catalogue import Catalogue, node_class_of
-from kschedx.autoscalers.cluster_autoscaler import rejection
 from kschedx.autoscalers.karpenter import candidates, room
 from kschedx.autoscalers.karpenter.machines import UNPRICED, sort_by_price
 from kschedx.autoscalers.karpenter.planned import PlannedNode, Template, node_of, node_of_claim
@@ -38,6 +37,7 @@ from kschedx.autoscalers.karpenter.refusals import (
 from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.volumes import unread_kind
+from kschedx.autoscalers.rejection import rejection
 from kschedx.autoscalers.scale_up import (
     IGNORES_DAEMON_PODS,
     GroupAnswer,
@@ -134,6 +134,9 @@ class KarpenterAnswers:
         if reason:
             return replace(base, reason=reason)
         return replace(base, answers=tuple(self._answers(planned, pod, snapshot)))
+
+    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+        return [self.plan(pods)]
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
         """Return the nodes that Karpenter would add for these pods.

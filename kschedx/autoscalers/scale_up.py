@@ -8,6 +8,7 @@ import enum
 from collections.abc import Callable
 from typing import Final
 
+from kschedx.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node
@@ -108,6 +109,8 @@ class NewNode(Record):
     """The name of the NodeClaim or node if it is already starting; otherwise empty."""
     source: Hidden[str] = ""
     """The bare name of the `starting` NodeClaim or node, or else of the NodePool; may be empty."""
+    delay_seconds: Hidden[int] = 0
+    """The age that the pod must have, by its annotation, before the node is ordered."""
 
     @property
     def verb(self) -> str:
@@ -123,6 +126,10 @@ class NewNode(Record):
             text += f", {first}"
             if others:
                 text += f" or {format_count(len(others), 'other type')}"
+        if self.delay_seconds:
+            text += (
+                f", once the pod is {format_age(self.delay_seconds)} old, as its annotation asks"
+            )
         if self.price:
             text += f", from ${self.price:.3g} an hour"
         if self.pods:
@@ -155,6 +162,8 @@ class ScaleUp(Record):
     """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
     other_obstacles: Hidden[frozenset[Obstacle]] = frozenset()
     """What holds back the node groups that would not take the pod anyway."""
+    suitable_groups: Hidden[tuple[NodeGroupStatus, ...]] = ()
+    """The node groups whose nodes suit the pod, unless other pods or its zone are in the way."""
     event: ScaleUpEvent | None = None
     """The autoscaler's event on the pod, if it corrects or adds to the prediction; else null."""
 
@@ -335,6 +344,9 @@ def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUp
     node, snapshot = forecast.node, cluster.snapshot
     if node is None or not forecast.adds:
         return forecast
+    if node.starting and not node.source:  # Cluster Autoscaler itself gives up on a late node
+        return forecast
+    waited -= node.delay_seconds
     kinds = (NodeClaim, Node) if node.starting else (NodePool,)
     start = next(filter(None, (snapshot.get(kind, node.source) for kind in kinds)), None)
     begun = cluster.calendar.seconds(start.metadata.creation_timestamp) if start else None

@@ -9,17 +9,6 @@ class Shortfall(Record):
     """A setting of a pool that keeps its autoscaler from adding a node for a pod."""
 
 
-class AtMaximum(Shortfall):
-    """A node group has its maximum size, and one more node would take the pod."""
-
-    size: int
-    """The number of nodes that the group has or is about to have."""
-    like: str
-    """The name of the node that a new one would resemble."""
-    ignored: frozenset[str]
-    """The keys of the waiting pods for which the autoscaler never adds a node."""
-
-
 class LimitsInUse(Shortfall):
     """A NodePool's limits leave too little for a node. Amounts are in thousandths."""
 

@@ -29,8 +29,8 @@ class UnreadNodePools:
         answers = (GroupAnswer(name, "it was not read", decided=False) for name in self._names)
         return ScaleUp(KARPENTER, "NodePool", answers=tuple(answers))
 
-    def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
-        return ()
+    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+        return [()]
 
     def may_add_for(self, pod: Pod) -> bool:
         return False

@@ -57,6 +57,11 @@ class Pool(Record):
     groups: Hidden[tuple[Members, ...]] = ()
     """The pool's node groups, as Cluster Autoscaler knows them. There may be one for each zone."""
 
+    @property
+    def zones_per_setting(self) -> int:
+        """The number of zones of which each gets the pool's minimum and maximum, as on GKE."""
+        return len(self.groups) if self.groups[1:] and all(g.zone for g in self.groups) else 1
+
 
 class Pools(Record, dict=True):
     """The pools of a cluster. Each node is in exactly one."""

@@ -336,6 +336,8 @@ PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
         "RESOURCE_POOL_EXHAUSTED",
         "InsufficientInstanceCapacity",
         "insufficient capacity",
+        "INSUFFICIENT_CAPACITY",
+        "placeholder-cannot-be-fulfilled",
         "SkuNotAvailable",
         "AllocationFailed",
     ),

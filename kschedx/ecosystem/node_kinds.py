@@ -6,7 +6,7 @@ from typing import Final, NamedTuple
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import NO_SCHEDULE, Node, Taint
 from kschedx.ecosystem.event_phrases import Meaning
-from kschedx.ecosystem.node_groups import GKE_POOL, GROUP_LABELS
+from kschedx.ecosystem.node_groups import GKE_POOL, GROUP_LABELS, NAME_LABELS
 from kschedx.ecosystem.taints import FARGATE
 
 NO_MACHINE: Final = (FARGATE, ("type", "virtual-kubelet"))
@@ -48,7 +48,7 @@ GPU_MODEL_LABELS: Final = (
     "karpenter.k8s.aws/instance-gpu-name",
     "amd.com/gpu.product-name",
 )
-POOL_LABELS: Final = (*GROUP_LABELS, "agentpool")
+POOL_LABELS: Final = (*GROUP_LABELS, *NAME_LABELS, "agentpool")
 OS_LABELS: Final = ("kubernetes.io/os", "beta.kubernetes.io/os")
 MACHINE_LABELS: Final = {
     **dict.fromkeys(("kubernetes.io/arch", "beta.kubernetes.io/arch"), "{} processors"),

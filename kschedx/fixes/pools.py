@@ -8,24 +8,23 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import exact, from_thousandths, milli
 from kschedx.api.record import Record, replace
 from kschedx.api.selectors import IN
-from kschedx.api.words import agree, format_count
 from kschedx.api.work import SearchKind
 from kschedx.autoscalers.factory import AutoscalerFactory
 from kschedx.autoscalers.scale_up import ScaleUp
-from kschedx.autoscalers.shortfalls import AtMaximum, LimitsInUse, Shortfall, ValueNotAllowed
+from kschedx.autoscalers.shortfalls import LimitsInUse, Shortfall, ValueNotAllowed
+from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
+from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.engine.scheduler import Scheduler
-from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.autoscaler import (
     AllowCapacityType,
     NodePoolEdit,
-    RaiseGroupMaximum,
     RaiseNodePoolLimit,
 )
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import harm
-from kschedx.fixes.node_counts import competitors, plan_nodes
+from kschedx.fixes.node_groups import NodeGroupSearch
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 
 
@@ -36,43 +35,26 @@ class PoolFixSearch(Record):
     cluster: ClusterView
     scheduler: Scheduler
     autoscaler: AutoscalerFactory
+    outcomes: Outcomes | None
 
     def run(self, scale_up: ScaleUp) -> dict[str, Fixes]:
         """Return the fixes of each pool that has a shortfall, by the name in its answer."""
-        found = {}
-        for answer in scale_up.answers:
-            match answer.shortfalls:
-                case (AtMaximum() as full,):
-                    found[answer.name] = Fixes((self._higher_maximum(answer.name, full),))
-                case (_, *_):
-                    node_pool = self.cluster.snapshot.all(NodePool)[answer.name]
-                    edits = (edit for each in answer.shortfalls for edit in _edits(node_pool, each))
-                    problem = _NodePoolProblem(edits, self)
-                    found[answer.name] = search(problem, SearchLimits(max_fixes=1))
+        found = self._of_node_groups(scale_up)
+        for answer in (each for each in scale_up.answers if each.shortfalls):
+            node_pool = self.cluster.snapshot.all(NodePool)[answer.name]
+            edits = (edit for each in answer.shortfalls for edit in _edits(node_pool, each))
+            found[answer.name] = search(_NodePoolProblem(edits, self), SearchLimits(max_fixes=1))
         return found
 
-    def _higher_maximum(self, group: str, full: AtMaximum) -> Fix:
-        """Return the maximum with which all pods fit that wait for a node of the group."""
-        cluster = self.cluster
-        node, pods = AddNode.of(cluster.nodes[full.like]), [cluster.view(self.pod)]
-        rivals = competitors(node, pods, cluster, self.scheduler)
-        pods += (rival for rival in rivals if rival.key not in full.ignored)
-        count, effect = 1, "The pod fits the next node of that group."
-        if pods[1:]:
-            plan = plan_nodes(node, pods, cluster, self.scheduler)
-            count, nodes = plan.count, format_count(plan.count, "more node")
-            effect = (
-                f"{nodes} then {agree(count, 'takes', 'take')} the {len(plan.placed)} "
-                "pods that wait for that group."
-            )
-            if plan.is_estimate:
-                effect = (
-                    f"The requests of the {len(pods)} pods that wait for "
-                    f"that group need at least {nodes}."
-                )
-        edits = (RaiseGroupMaximum(group, full.size + count),)
-        result = f"fits a new node from {CLUSTER_AUTOSCALER}"
-        return Fix(edits, result, steps=steps(edits, self.pod, cluster), effects=(effect,))
+    def _of_node_groups(self, scale_up: ScaleUp) -> dict[str, Fixes]:
+        if self.outcomes is None or pools_of(self.cluster).status is None or scale_up.reason:
+            return {}
+        edits = NodeGroupSearch(self.pod, self.outcomes).run(scale_up.suitable_groups)
+        if not edits:
+            return {}
+        names = (a.name for a in scale_up.answers if a.name.startswith(f"{edits[0].group} in "))
+        fix = Fix(edits, steps=steps(edits, self.pod, self.cluster))
+        return {next(names, edits[0].group): Fixes((fix,))}
 
 
 @dataclass
@@ -88,7 +70,7 @@ class _NodePoolProblem(FixProblem[Trial]):
 
     def replay(self, trial: Trial) -> Fix | None:
         pod, cluster = self.given.pod, self.given.cluster
-        added = self.given.autoscaler(trial.edits[0].apply_to_cluster(cluster)).plan([pod])
+        added = self.given.autoscaler(trial.edits[0].apply_to_cluster(cluster)).plans([pod])[0]
         if not any(pod.key in node.pods for node in added):
             return None
         reason = harm(trial.edits, pod, cluster)

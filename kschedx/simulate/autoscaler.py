@@ -17,6 +17,7 @@ from kschedx.api.record import Record, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.clock import Seconds
+from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -182,15 +183,16 @@ class AutoscalerLoop:
         if not any(map(self._may_add_for, pods)):
             return
         asked = {pod.key for pod in pods}
-        plan = world.shared(AUTOSCALER, lambda: self._autoscaling.of(self._cluster()).plan(pods))
-        for ordered in plan:
+        plans = world.shared(AUTOSCALER, lambda: self._autoscaling.of(self._cluster()).plans(pods))
+        world.scale_up_varies |= len(plans) > 1
+        for ordered in plans[world.choose(len(plans)) if plans[1:] else 0]:
             # Karpenter plans for every pending pod, also for those that have had their nodes.
             if asked.isdisjoint(ordered.pods):
                 continue
             self._ordered.update(waiting[key].uid for key in ordered.pods if key in waiting)
             self._starting_nodes[ordered.node.name] = ordered
             self.nodes_ordered += 1
-            due = world.now + self._autoscaling.node_start_seconds
+            due = world.now + ordered.delay_seconds + self._autoscaling.node_start_seconds
             world.event_queue.add(due, AUTOSCALER, partial(self._join, ordered))
 
     def _may_add_for(self, pod: Pod) -> bool:
@@ -233,7 +235,11 @@ class AutoscalerLoop:
     def _cluster(self) -> ClusterView:
         """Return the cluster as if the ordered nodes had joined and were running their pods."""
         world = self._world
-        coming = [ordered.node for ordered in self._starting_nodes.values()]
+        coming: list[Object] = []
+        for ordered in self._starting_nodes.values():
+            coming.append(ordered.node)
+            if like := world.cluster.nodes.get(ordered.like.name):
+                coming += first_pods(ordered.node, like, world.cluster)
         placed = [
             world.store.pods[key].pod.with_spec(node_name=ordered.node.name)
             for ordered in self._starting_nodes.values()

@@ -60,7 +60,7 @@ class Course(Record):
         """Simulate the least favourable order of events, and others if they can differ."""
         choices = Choices()
         simulation, first = self._run(self.control_plane.without_ties, choices)
-        others = list(self._other_outcomes(first, choices))
+        others = list(self._other_outcomes(first, simulation.world))
         outcome = Outcome.worst_of([first, *others])
         if then_restart and outcome.stop is None and outcome.reaches_goal:
             return replace(outcome, next_rollout=self._restart(simulation))
@@ -73,10 +73,10 @@ class Course(Record):
         mark_unknown_scale_ups(world, [*pods_under(self.owner, world.store), *replacements])
         return read_outcome(world, self.owner, self.before)
 
-    def _other_outcomes(self, first: Outcome, choices: Choices) -> Iterator[Outcome]:
-        for other in choices.with_other_winners():
+    def _other_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
+        for other in world.choices.with_other_winners():
             yield self._run(self.control_plane.without_ties, other)[1]
-        if first.victims or not first.reaches_goal:
+        if first.victims or not first.reaches_goal or world.scale_up_varies:
             yield self._run(self.control_plane, Choices(last=True))[1]
 
     def _run(self, plane: ControlPlane, choices: Choices) -> tuple[Simulation, Outcome]:

@@ -149,6 +149,8 @@ class World:
         """Reasons why the simulation's result is unknown, keyed by pod or workload."""
         self.unknown_scale_ups: set[str] = set()
         """The pods that are not checked because an autoscaler may or may not add a node."""
+        self.scale_up_varies = False
+        """Whether an autoscaler has chosen by chance, in a way that may matter."""
         self.undecided: dict[str, str] = {}
         """The reasons why the fate of other workloads' Pending pods is unknown, by pod."""
         self.taken_by_undecided: frozenset[str] = frozenset()

@@ -13,6 +13,7 @@ from typing import Any, Final, TypeVar
 import msgspec.inspect as types
 
 from kschedx.api import kueue
+from kschedx.api.cluster_autoscaler import DAEMON_POD, SCALE_UP_DELAY
 from kschedx.api.credentials import without_credentials
 from kschedx.api.devices import EXTENDED_RESOURCE_CLAIM
 from kschedx.api.meta import StringMap, Struct
@@ -384,6 +385,8 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     "pv.kubernetes.io/bind-completed": Text.PRESENCE,
     "pv.kubernetes.io/bound-by-controller": Text.PRESENCE,
     "pv.kubernetes.io/provisioned-by": Text.PRESENCE,
+    DAEMON_POD: Text.WORD,
+    SCALE_UP_DELAY: Text.DURATION,
     EXTENDED_RESOURCE_CLAIM: Text.WORD,
     FARGATE_OPT_OUT[0]: Text.VALUE,
     EXCLUSIVE_TOPOLOGY: Text.KEY,

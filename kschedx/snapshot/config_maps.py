@@ -4,13 +4,19 @@ They hold the status of Cluster Autoscaler, and the settings of Kueue and of Vol
 """
 
 import json
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Any, Final
 
 import msgspec
 
-from kschedx.api.cluster_autoscaler import STATUS_MAP, AutoscalerStatus
+from kschedx.api.cluster_autoscaler import (
+    INITIALIZING,
+    STATUS_MAP,
+    AutoscalerStatus,
+    NodeGroupStatus,
+)
 from kschedx.api.core import ConfigMap
 from kschedx.api.errors import KschedxError
 from kschedx.api.kueue import ADMISSION_GATES, SETTINGS_MAP, KueueSettings
@@ -18,6 +24,7 @@ from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import StringMap
 from kschedx.api.record import replace
 from kschedx.api.volcano import ACTIONS, PLUGINS
+from kschedx.ecosystem.event_phrases import only_phrases
 from kschedx.snapshot.files.convert import WrongTypeError, convert
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -31,7 +38,7 @@ def _yaml_values(text: str, name: str) -> Iterator[Any]:
 
 _KEY: Final = "status"
 _MARK: Final = ("autoscalerStatus", "nodeGroups")
-_TIME: Final = lazy_compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)")
+_TIME: Final = lazy_compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:\.\d+)? ?([+-]\d\d:?\d\d)?")
 
 
 def read_status(data: StringMap) -> AutoscalerStatus | None:
@@ -39,22 +46,48 @@ def read_status(data: StringMap) -> AutoscalerStatus | None:
 
     Returns None for any other content, such as the plain text that releases before 1.30 wrote.
     """
+    return _parse_status(data.get(_KEY, ""))
+
+
+@lru_cache(maxsize=8)
+def _parse_status(text: str) -> AutoscalerStatus | None:
     try:
-        values = list(_yaml_values(data.get(_KEY, ""), STATUS_MAP))
+        values = list(_yaml_values(text, STATUS_MAP))
         value = values[0] if values else None
         if not isinstance(value, dict) or not any(key in value for key in _MARK):
             return None
         status = convert(value, AutoscalerStatus)
     except (KschedxError, WrongTypeError):
         return None
-    time = _TIME.match(status.time)
-    return replace(status, time=f"{time[1]}T{time[2]}Z" if time else "")
+    return replace(
+        status,
+        time=_in_utc(status.time),
+        autoscaler_status=INITIALIZING if status.autoscaler_status == INITIALIZING else "",
+        node_groups=tuple(map(_without_free_text, status.node_groups)),
+    )
+
+
+def _in_utc(text: str) -> str:
+    """Return the autoscaler's local time as a timestamp; empty if it is no valid time."""
+    if not (time := _TIME.match(text)):
+        return ""
+    try:
+        moment = datetime.fromisoformat(f"{time[1]}T{time[2]}{time[3] or 'Z'}").astimezone(UTC)
+    except (ValueError, OverflowError):
+        return ""
+    return f"{moment.replace(tzinfo=None).isoformat()}Z"
+
+
+def _without_free_text(group: NodeGroupStatus) -> NodeGroupStatus:
+    info = group.scale_up.backoff_info
+    info = replace(info, error_message=only_phrases(info.error_message, with_names=False))
+    return replace(group, scale_up=replace(group.scale_up, backoff_info=info))
 
 
 def trim_to_status(data: StringMap) -> StringMap:
     """Return the ConfigMap's data with only the parsed status of Cluster Autoscaler.
 
-    Error messages from the cloud provider are dropped.
+    Of the cloud provider's error messages, only well-known phrases are kept.
     """
     status = read_status(data)
     return {} if status is None else {_KEY: msgspec.json.encode(status).decode()}
@@ -62,13 +95,18 @@ def trim_to_status(data: StringMap) -> StringMap:
 
 def rename_node_groups(data: StringMap, name_of: Callable[[str], str]) -> StringMap:
     """Return the ConfigMap's data with each node group renamed by `name_of`."""
+    return with_node_groups(data, lambda groups: (replace(g, name=name_of(g.name)) for g in groups))
+
+
+def with_node_groups(
+    data: StringMap, change: Callable[[Iterable[NodeGroupStatus]], Iterable[NodeGroupStatus]]
+) -> StringMap:
+    """Return the ConfigMap's data with changed node groups."""
     status = read_status(data)
     if status is None:
         return data
-    groups = tuple(replace(group, name=name_of(group.name)) for group in status.node_groups)
-    return data | trim_to_status(
-        {_KEY: msgspec.json.encode(replace(status, node_groups=groups)).decode()}
-    )
+    changed = replace(status, node_groups=tuple(change(status.node_groups)))
+    return data | {_KEY: msgspec.json.encode(changed).decode()}
 
 
 KUEUE_FILE: Final = "controller_manager_config.yaml"

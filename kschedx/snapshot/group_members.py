@@ -44,7 +44,8 @@ def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) ->
     groups += _by_label(left, [group for group in statuses if group.name not in matched])
     groups = [_complete_group(group, left, marked) for group in _by_size(groups, left, marked)]
     for label in sorted({group_label(node) for node in left.values()} - {""}):
-        groups.append(Members(label, tuple(n for n in left.values() if group_label(n) == label)))
+        members = tuple(node for node in left.values() if group_label(node) == label)
+        groups.append(Members(_group_name(members[0]), members))
     return sorted(groups, key=lambda group: (group.name, group.zone))
 
 
@@ -59,6 +60,15 @@ def with_group_label(node: Node, status: NodeGroupStatus) -> Node:
 def group_label(node: Node) -> str:
     """Return the node's group name from its labels, or "" if it has none."""
     return next((node.labels[key] for key in known.GROUP_LABELS if key in node.labels), "")
+
+
+def _group_name(node: Node) -> str:
+    return next(filter(None, map(node.labels.get, known.NAME_LABELS)), group_label(node))
+
+
+def may_have_label(status: NodeGroupStatus, value: str) -> bool:
+    """Return whether the name of a group without nodes allows this value of its group label."""
+    return _label_in(status.name, _form(status.name)[0], [value]) == value
 
 
 def group_creator(nodes: Collection[Node]) -> str:
@@ -147,7 +157,7 @@ def _complete_group(group: Members, left: dict[str, Node], marked: Sequence[Node
     label = group_label(nodes[0]) if nodes else ""
     if label and group.zone:
         nodes += _take(left, _nodes_with_label(left, label, group.zone))
-    return replace(group, name=label or group.name, nodes=nodes)
+    return replace(group, name=_group_name(nodes[0]) if label else group.name, nodes=nodes)
 
 
 def _label_in(name: str, parts: dict[str, str], labels: Collection[str]) -> str:

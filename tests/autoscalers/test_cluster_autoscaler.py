@@ -10,7 +10,8 @@ import pytest
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.core import ConfigMap
 from kschedx.api.node import Node
-from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers, node_groups
+from kschedx.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
+from kschedx.autoscalers.cluster_autoscaler.groups import node_groups
 from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.builders import RELEASE, cluster, node, pod

@@ -93,8 +93,8 @@ EXPECTED: Final[dict[str, Expected]] = {
     ),
     "node-group-is-in-backoff": Expected(
         "autoscaler-held-back",
-        "Cluster Autoscaler adds no node to node group workers: it is in backoff, since the cloud"
-        " refused it a node (QuotaExceeded), although one more would take the pod",
+        "Cluster Autoscaler adds no node to node group workers: it is in backoff, since a quota"
+        " of the cloud is exceeded (QuotaExceeded), although one more would take the pod",
     ),
     "node-group-over-several-zones": Expected(
         "nodes-full",

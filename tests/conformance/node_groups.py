@@ -14,7 +14,7 @@ from typing import Any
 import msgspec
 
 from kschedx.api.release import parse_release
-from kschedx.autoscalers.cluster_autoscaler import NodeGroupAnswers
+from kschedx.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
 from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView

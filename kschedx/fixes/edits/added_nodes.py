@@ -85,6 +85,8 @@ class AddNode(Edit):
     """The higher number that it takes unless the nodes come one at a time; 0 if there is none."""
     in_zone: bool = False
     """Whether a pod that the nodes are for needs their zone, such as for its volume."""
+    by_minimum: bool = False
+    """Whether Cluster Autoscaler adds no node for these pods, so that a maximum does not help."""
     like_is_leaving: bool = False
     """Whether the copied node's only taints say that it is about to be removed."""
 
@@ -207,11 +209,16 @@ class AddNode(Edit):
         """Return words such as "add 2 nodes to pool general (m6i.2xlarge)"."""
         like, home = words.cluster.nodes[self.like].node, words.home
         pool, nodes = home.all_pools.by_node[self.like], format_count(count, "node")
-        if pool.maximum is not None and (size := len(pool.nodes) + count) > pool.maximum:
-            return (
-                f"raise the maximum of pool {pool.name} from {pool.maximum} to {size}, "
-                f"for {format_count(count, 'more node')}"
-            )
+        if pool.maximum is not None:
+            zones = pool.zones_per_setting
+            size, most = -(-(len(pool.nodes) + count) // zones), pool.maximum // zones
+            each = " per zone" if zones > 1 else ""
+            to = f"to {size}{each}, for {format_count(count, 'more node')}"
+            if self.by_minimum:
+                both = " and the maximum" if size > most else ""
+                return f"raise the minimum{both} of pool {pool.name} {to}"
+            if size > most:
+                return f"raise the maximum of pool {pool.name} from {most} {to}"
         if home.speaks_of_pools and pool.nodes[1:]:
             if pool.is_labelled or home.all_pools.items[1:]:
                 return f"add {nodes} to pool {pool.name} ({machine_type(like)})"

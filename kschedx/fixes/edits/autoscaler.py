@@ -10,7 +10,7 @@ from kschedx.api.words import join_names
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import compact_json, kubectl
-from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Step, Wording
+from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Step
 from kschedx.fixes.edits.queues import merge_patch
 
 _NODE_POOL: Final = "nodepool.karpenter.sh"
@@ -105,22 +105,3 @@ class AllowCapacityType(NodePoolEdit):
         ]
         body = compact_json(patch)
         return kubectl("patch", _NODE_POOL, self.node_pool, "--type=json", "-p", body)
-
-
-class RaiseGroupMaximum(AutoscalerEdit):
-    """An edit that raises a node group's maximum size."""
-
-    code: ClassVar[str] = "raise-node-group-maximum"
-    group: str
-    after: int
-
-    @property
-    def change(self) -> str:
-        return f"raise the maximum to {self.after} nodes"
-
-    @property
-    def message(self) -> str:
-        return f"{self.change} in node group {self.group}"
-
-    def describe(self, words: Wording) -> str:
-        return f"raise the maximum of node group {self.group} to {self.after} nodes"

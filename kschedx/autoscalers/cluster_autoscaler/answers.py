@@ -1,0 +1,229 @@
+"""What Cluster Autoscaler does for one pod, and which nodes it orders for all waiting pods."""
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cache
+from typing import Final
+
+from kschedx.api.pod import Pod
+from kschedx.api.record import cached_property, replace
+from kschedx.api.words import format_count, join_names
+from kschedx.autoscalers.autoscaler import AddedNode
+from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup, node_groups
+from kschedx.autoscalers.cluster_autoscaler.next_node import NextNodes
+from kschedx.autoscalers.cluster_autoscaler.orchestrator import Orchestrator, Run
+from kschedx.autoscalers.cluster_autoscaler.packing import Packing
+from kschedx.autoscalers.cluster_autoscaler.pods import (
+    EXPENDABLE_PRIORITY_CUTOFF,
+    EqualPods,
+    delay_of,
+    pods_to_help,
+    why_ignored,
+    without_expendable_pods,
+)
+from kschedx.autoscalers.cluster_autoscaler.templates import Template, selected_keys, templates_of
+from kschedx.autoscalers.scale_up import OTHERS, GroupAnswer, NewNode, Obstacle, ScaleUp
+from kschedx.cluster.clock import age_of, format_age
+from kschedx.cluster.needs import RETRY_SECONDS
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.pools import pools_of
+from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
+from kschedx.engine.scheduler import Scheduler
+from kschedx.snapshot.group_members import group_creator
+
+_STOPPED: Final = "it does nothing while so many nodes of the cluster are not ready"
+_NO_ANSWER: Final = ScaleUp(CLUSTER_AUTOSCALER, "node group")
+_MAX_PODS_TIMES_NODES: Final = 500_000
+"""With more work than that, a pod's answer leaves out the other waiting pods."""
+
+Templates = Mapping[NodeGroup, Sequence[Template]]
+
+
+class NodeGroupAnswers:
+    """Predictions of what Cluster Autoscaler does for the pods of one cluster."""
+
+    def __init__(self, cluster: ClusterView, scheduler: Scheduler) -> None:
+        self._cluster = cluster
+        self._scheduler = scheduler
+        self._status = status = pools_of(cluster).status
+        self._stopped = status is not None and status.cluster_wide.health.status == "Unhealthy"
+        self._groups = node_groups(cluster)
+        self._templates = cache(self._templates_by)
+
+    @cached_property
+    def _seen(self) -> ClusterView:
+        return without_expendable_pods(self._cluster)
+
+    def _templates_by(self, keys: frozenset[str]) -> Templates:
+        """Return the templates of each group, for pods that select these labels."""
+        return {g: templates_of(g, self._groups, keys, self._seen) for g in self._groups}
+
+    def _orchestrator(self, pods: Sequence[EqualPods]) -> Orchestrator:
+        keys = frozenset(key for equal in pods for key in selected_keys(equal.pods[0].pod))
+        known = {g: each for g, each in self._templates(keys).items() if each and g.statuses}
+        return Orchestrator(pods, known, self._seen, self._scheduler)
+
+    def _to_help(self, pods: Iterable[PodView]) -> list[EqualPods]:
+        return pods_to_help(pods, self._seen, self._scheduler)
+
+    # All pods
+
+    def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
+        """Return the nodes that each random choice leads to, those for the fewest pods first."""
+        if self._stopped:
+            return [()]
+        runs = self._orchestrator(self._to_help(map(self._cluster.view, pods))).orders()
+        runs.sort(key=lambda run: len(run.packing.placed))
+        if len(runs[0].packing.placed) == len(runs[-1].packing.placed) and not any(
+            run.fills(group) for run in runs for group in run.counts
+        ):
+            del runs[1:]  # only the zones or the sizes of the nodes differ
+        distinct = {frozenset(run.counts.items()): run for run in reversed(runs)}
+        by_key = {pod.key: pod for pod in pods}
+        return [list(self._nodes_of(run, by_key)) for run in runs if run in distinct.values()]
+
+    def _nodes_of(self, run: Run, pods: Mapping[str, Pod]) -> Iterator[AddedNode]:
+        on_node: dict[str, list[str]] = {name: [] for name in run.packing.added}
+        for key, name in run.packing.placed.items():
+            on_node.get(name, []).append(key)
+        for name, template in run.packing.added.items():
+            delay = min((self._delay_left(pods[key]) for key in on_node[name]), default=0)
+            node = run.packing.node(name).node
+            yield AddedNode(node, template.like.node, tuple(on_node[name]), delay)
+
+    def _delay_left(self, pod: Pod) -> int:
+        if not (delay := delay_of(pod)):
+            return 0
+        return max(
+            delay - (age_of(pod.metadata.creation_timestamp, self._cluster.calendar) or 0), 0
+        )
+
+    def may_add_for(self, pod: Pod) -> bool:
+        return any(group.headroom or group.upcoming for group in self._suitable_groups(pod))
+
+    def _suitable_groups(self, pod: Pod) -> Iterator[NodeGroup]:
+        """Yield the groups with a template that the pod does not reject whatever other pods do."""
+        rules = self._scheduler.rules_if_tried(self._cluster.view(pod), self._cluster)
+        for group, templates in self._templates(frozenset(selected_keys(pod))).items():
+            nodes = (template.example for template in templates if group.statuses)
+            if any(rules is None or not rules.rejected_by_node_alone(node) for node in nodes):
+                yield group
+
+    # One pod
+
+    def answer(self, pod: Pod) -> ScaleUp:
+        if reason := _STOPPED if self._stopped else why_ignored(pod):
+            return replace(_NO_ANSWER, reason=reason)
+        if self._status is not None and self._status.autoscaler_status:
+            return self._initializing(self._status.time)
+        answers = {
+            group: self._next_nodes.answer(group, templates, pod)
+            for group, templates in self._templates(frozenset(selected_keys(pod))).items()
+        }
+        suitable = tuple(part for group in self._suitable_groups(pod) for part in group.statuses)
+        found = replace(_NO_ANSWER, reported=self._status is not None, suitable_groups=suitable)
+        willing = [group for group, answer in answers.items() if not answer.reason]
+        equal = self._equal_to.get(pod.key) if willing and self._status else None
+        if equal is not None and self._cluster.waiting[pod.key].pod == pod:
+            return self._among_others(found, equal, answers)
+        if willing:
+            return self._with_node(found, willing, pod)
+        return self._declined(found, answers)
+
+    def _initializing(self, since: str) -> ScaleUp:
+        why = "it is still initializing, and has not reported its node groups"
+        age = age_of(since, self._cluster.calendar) or 0
+        if age > RETRY_SECONDS:
+            why = f"it has been initializing for {format_age(age)}, and may not reach the cloud"
+        unknown = GroupAnswer(OTHERS, why, decided=False)
+        return replace(_NO_ANSWER, reported=False, answers=(unknown,))
+
+    @cached_property
+    def _next_nodes(self) -> NextNodes:
+        packing = Packing(self._seen, self._scheduler)
+        return NextNodes(packing, self._scheduler, reports=self._status is not None)
+
+    @cached_property
+    def _equal_to(self) -> dict[str, EqualPods]:
+        """The waiting pods that are equal to each, by its key."""
+        waiting, nodes = self._cluster.waiting, self._cluster.nodes
+        is_too_slow = len(waiting) * (len(nodes) + len(waiting)) > _MAX_PODS_TIMES_NODES
+        kinds = () if is_too_slow else self._to_help(waiting.values())
+        return {pod.key: equal for equal in kinds for pod in equal.pods}
+
+    @cached_property
+    def _freed(self) -> frozenset[str]:
+        """The nodes that have more room without their expendable pods."""
+        nodes = self._seen.nodes.items()
+        return frozenset(name for name, node in nodes if node is not self._cluster.nodes[name])
+
+    @cached_property
+    def _ends(self) -> list[Run]:
+        return self._orchestrator(list(dict.fromkeys(self._equal_to.values()))).ends(self._freed)
+
+    def _among_others(
+        self, found: ScaleUp, equal: EqualPods, answers: Mapping[NodeGroup, GroupAnswer]
+    ) -> ScaleUp:
+        """Return the answer for equal pods that a new node would take, if they got it."""
+        pod, willing = equal.pods[0], [group for group, each in answers.items() if not each.reason]
+        gained = [run.groups_of(equal) for run in self._ends]
+        caused = [run.groups_grown_for(equal) for run in self._ends]
+        if all(got or asked for got, asked in zip(gained, caused, strict=True)):
+            groups = set[NodeGroup]().union(*(gained if any(gained) else caused))
+            found = self._with_node(found, [g for g in self._groups if g in groups], pod.pod)
+            return found if any(gained) else replace(found, trouble="other waiting pods take it")
+        if any(gained) or any(caused):
+            why = "other waiting pods need it too, and chance decides which of them get a node"
+            lost = {g: GroupAnswer(g.name, why, decided=False) for g in willing}
+            return self._declined(found, {**answers, **lost})
+        if node := self._free_node(equal):
+            cutoff = f"a priority below {EXPENDABLE_PRIORITY_CUTOFF}"
+            return replace(found, reason=f"it ignores pods with {cutoff}, so to it {node} has room")
+        if any(pod.key in run.packing.placed for run in self._ends):  # it needs no new node
+            return self._with_node(found, willing, pod.pod)
+        return self._declined(found, {**answers, **{g: self._taken(g) for g in willing}})
+
+    def _free_node(self, equal: EqualPods) -> str:
+        """Return a node that the pods fit only without its expendable pods; empty if none."""
+        rules = self._scheduler.rules_if_tried(equal.pods[0], self._seen) if self._freed else None
+        fitting = (name for name in self._freed if rules and rules.fits(self._seen.nodes[name]))
+        return min(fitting, default="")
+
+    def _taken(self, group: NodeGroup) -> GroupAnswer:
+        """Return the answer of a group whose new nodes only take other waiting pods."""
+        if not all(run.fills(group) for run in self._ends):
+            why = "a new node would not take the pod once other waiting pods have their nodes"
+            return GroupAnswer(group.name, why)
+        why = f"other waiting pods fill it to its maximum of {format_count(group.maximum, 'node')}"
+        return GroupAnswer(group.name, why, closeness=2, obstacle=Obstacle.LIMIT)
+
+    def _with_node(self, found: ScaleUp, groups: Sequence[NodeGroup], pod: Pod) -> ScaleUp:
+        starting = [group for group in groups if group.upcoming]
+        pools = join_names(list(dict.fromkeys(group.pool for group in starting or groups)), "or")
+        count = sum(group.upcoming for group in starting)
+        node = NewNode(
+            f"node group {pools}",
+            starting=format_count(count, "new node") if count else "",
+            delay_seconds=0 if count else delay_of(pod),
+        )
+        return replace(found, node=node)
+
+    def _declined(self, found: ScaleUp, answers: Mapping[NodeGroup, GroupAnswer]) -> ScaleUp:
+        unsuitable = (g for g, answer in answers.items() if not answer.closeness and answer.decided)
+        return replace(
+            found,
+            answers=(*self._other_groups(), *answers.values()),
+            other_obstacles=frozenset(filter(None, (group.obstacle for group in unsuitable))),
+            retries=any(group.in_backoff and each.closeness for group, each in answers.items()),
+        )
+
+    def _other_groups(self) -> Iterator[GroupAnswer]:
+        """Yield an "unknown" answer if the snapshot may not show all node groups."""
+        if creator := group_creator([view.node for view in self._cluster.nodes.values()]):
+            why = (
+                f"{creator} creates node groups as pods need them, within limits that are not known"
+            )
+            yield GroupAnswer(OTHERS, why, decided=False)
+        elif self._status is None:
+            why = "its status was not read, so groups without nodes are not known"
+            yield GroupAnswer(OTHERS, why, decided=False)

@@ -1,0 +1,47 @@
+"""What the name of a node group without nodes shows about the pods that could use it."""
+
+from collections.abc import Callable, Iterator, Sequence
+
+from kschedx.api.pod import Pod
+from kschedx.api.selectors import IN, NodeSelectorRequirement
+from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup
+from kschedx.cluster.claims import bound_volumes
+from kschedx.cluster.placement import is_zone_label
+from kschedx.ecosystem.node_kinds import POOL_LABELS
+from kschedx.snapshot.group_members import may_have_label
+from kschedx.snapshot.snapshot import Snapshot
+
+Terms = Sequence[Sequence[NodeSelectorRequirement]]
+"""The terms of a node selector, of which a node must meet one."""
+
+
+def why_unusable(group: NodeGroup, pod: Pod, snapshot: Snapshot) -> str:
+    """Return why no node of the group could take the pod, whatever it is like; else ""."""
+
+    def is_other_zone(rule: NodeSelectorRequirement) -> bool:
+        return bool(group.zone) and is_zone_label(rule.key) and group.zone not in rule.values
+
+    def is_other_pool(rule: NodeSelectorRequirement) -> bool:
+        names = (may_have_label(part, value) for part in group.statuses for value in rule.values)
+        return rule.key in POOL_LABELS and group.pool not in rule.values and not any(names)
+
+    selectors = list(_selectors(pod, snapshot))
+
+    def excludes(is_other: Callable[[NodeSelectorRequirement], bool]) -> bool:
+        return any(
+            all(any(rule.operator == IN and is_other(rule) for rule in term) for term in terms)
+            for terms in selectors
+        )
+
+    if excludes(is_other_zone):
+        return f"it is in zone {group.zone}, and the pod needs another"
+    return "the pod selects another pool" if excludes(is_other_pool) else ""
+
+
+def _selectors(pod: Pod, snapshot: Snapshot) -> Iterator[Terms]:
+    """Yield the node selectors of the pod and of its volumes."""
+    yield [[NodeSelectorRequirement(k, IN, (v,)) for k, v in pod.spec.node_selector.items()]]
+    affinities = (volume.spec.node_affinity for _, volume in bound_volumes(pod, snapshot))
+    required = (pod.spec.required_nodes, *(each.required for each in affinities if each))
+    for selector in filter(None, required):
+        yield [term.match_expressions for term in selector.node_selector_terms]

@@ -1,0 +1,155 @@
+"""The node groups of a cluster, and whether Cluster Autoscaler may grow each of them.
+
+Upstream: clusterstate/clusterstate.go NodeGroupScaleUpSafety, GetUpcomingNodes;
+core/scaleup/orchestrator filterValidScaleUpNodeGroups (1.37).
+Differences: groups whose nodes cannot be told apart count as one.
+"""
+
+from collections import Counter
+from typing import Final
+
+from kschedx.api.cluster_autoscaler import BackoffInfo, NodeGroupStatus
+from kschedx.api.record import Record, cached_property
+from kschedx.api.words import format_count
+from kschedx.autoscalers.scale_up import Obstacle, obstacle_in
+from kschedx.cluster.clock import age_of
+from kschedx.cluster.needs import GIVE_UP_SECONDS
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.pools import pools_of
+from kschedx.cluster.views import ClusterView
+from kschedx.snapshot.group_members import target_of
+
+_TIMEOUT: Final = "timeout"
+"""The error code of a scale-up whose nodes have not joined within --max-node-provision-time."""
+_CAUSES: Final = {
+    Obstacle.QUOTA: "a quota of the cloud is exceeded",
+    Obstacle.NO_MACHINE: "the cloud has no such machine now",
+    Obstacle.FAULT: "the cloud refused it a node",
+}
+
+
+class NodeGroup(Record, eq=False, dict=True):
+    """A group of similar nodes, with the status that the autoscaler reports for it."""
+
+    name: str
+    """The name of its pool, with the zone if that has several groups: "web in us-east-1a"."""
+    pool: str
+    zone: str
+    """The zone that the group's name in the status shows; usually empty."""
+    nodes: tuple[NodeView, ...]
+    """Its nodes, without those that are still starting."""
+    statuses: tuple[NodeGroupStatus, ...] = ()
+    unmanaged: bool = False
+    """Whether the autoscaler's status shows that it does not manage this group."""
+
+    @cached_property
+    def status(self) -> NodeGroupStatus | None:
+        """The status that speaks for the group: that of a part which can grow, or has failed."""
+        return min(
+            self.statuses, key=lambda part: (not _room_in(part), _is_well(part)), default=None
+        )
+
+    @property
+    def size(self) -> int:
+        """The number of nodes that the group has or is about to have."""
+        return max(target_of(self.statuses), len(self.nodes))
+
+    @property
+    def maximum(self) -> int:
+        return sum(part.health.max_size for part in self.statuses)
+
+    @cached_property
+    def headroom(self) -> int:
+        """The number of nodes that the autoscaler may still order."""
+        beyond_target = self.size - target_of(self.statuses)
+        return max(sum(map(_room_in, self.statuses)) - beyond_target, 0)
+
+    @property
+    def missing(self) -> int:
+        """The number of nodes that the cloud is to provide, and that have not joined yet."""
+        if not all(map(_is_well, self.statuses)):
+            return 0
+        lost = sum(part.health.node_counts.long_unregistered for part in self.statuses)
+        return max(self.size - len(self.nodes) - lost, 0)
+
+    @property
+    def in_progress(self) -> bool:
+        return any(part.scale_up.status == "InProgress" for part in self.statuses)
+
+    @property
+    def upcoming(self) -> int:
+        """The number of nodes that a scale-up in progress has ordered."""
+        return self.missing if self.in_progress else 0
+
+    @property
+    def in_backoff(self) -> bool:
+        """Whether the autoscaler is waiting before it tries to grow this node group again."""
+        return self.status is not None and self.status.scale_up.status == "Backoff"
+
+    @property
+    def skip_reason(self) -> str:
+        """The reason why the autoscaler skips the group; empty if it considers the group."""
+        if self.unmanaged:
+            return "Cluster Autoscaler does not manage it"
+        if self.status is None or self.headroom:
+            return ""
+        if self.status.health.status == "Unhealthy":
+            return "too many of its nodes are unhealthy"
+        if self.in_backoff:
+            return f"it is in backoff, since {_cause(self.status.scale_up.backoff_info)}"
+        return f"it is at its maximum of {format_count(self.maximum, 'node')}"
+
+    @property
+    def obstacle(self) -> Obstacle | None:
+        """The limit or failure for which the autoscaler skips the group; None if there is none."""
+        if self.status is None or self.headroom:
+            return None
+        if self.status.health.status == "Unhealthy":
+            return Obstacle.FAULT
+        return _obstacle(self.status.scale_up.backoff_info) if self.in_backoff else Obstacle.LIMIT
+
+
+def _is_well(status: NodeGroupStatus) -> bool:
+    return status.health.status != "Unhealthy" and status.scale_up.status != "Backoff"
+
+
+def _room_in(status: NodeGroupStatus) -> int:
+    health = status.health
+    return max(health.max_size - health.cloud_provider_target, 0) if _is_well(status) else 0
+
+
+def _obstacle(info: BackoffInfo) -> Obstacle:
+    return obstacle_in(f"{info.error_code} {info.error_message}")
+
+
+def _cause(info: BackoffInfo) -> str:
+    if info.error_code == _TIMEOUT:
+        return "its last new nodes did not join in time"
+    return f"{_CAUSES[_obstacle(info)]}{f' ({info.error_code})' if info.error_code else ''}"
+
+
+def node_groups(cluster: ClusterView) -> list[NodeGroup]:
+    """Return the node groups in the labels of nodes and in the autoscaler's status, by name."""
+    pools = pools_of(cluster)
+    all_members = [*(group for pool in pools.items for group in pool.groups), *pools.empty_groups]
+    all_members.sort(key=lambda members: (members.name, members.zone))
+    all_known = pools.status is not None and all(
+        members.nodes or not target_of(members.statuses) for members in all_members
+    )
+    names = Counter(members.name for members in all_members)
+    groups = []
+    for members in all_members:
+        pool, zone, statuses = members.name, members.zone, members.statuses
+        name = f"{pool} in {zone}" if zone and names[pool] > 1 else pool
+        views = (cluster.nodes[node.name] for node in members.nodes)
+        nodes = tuple(view for view in views if not _is_starting(view, cluster))
+        groups.append(NodeGroup(name, pool, zone, nodes, statuses, all_known and not statuses))
+    return groups
+
+
+def _is_starting(view: NodeView, cluster: ClusterView) -> bool:
+    """Return whether a node has registered lately, and is not Ready yet. Upstream: NotStarted."""
+    if view.node.readiness != "False":
+        return False
+    age = age_of(view.node.metadata.creation_timestamp, cluster.calendar)
+    return age is not None and age < GIVE_UP_SECONDS

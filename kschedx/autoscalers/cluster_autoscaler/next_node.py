@@ -1,0 +1,100 @@
+"""Whether the next node of each group would take one pod, if no other pod were waiting.
+
+Upstream: core/scaleup/orchestrator SchedulablePodGroups (1.37).
+Differences: the pod is checked on every template of a group, and also on skipped groups.
+"""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import cache
+
+from kschedx.api.pod import Pod
+from kschedx.api.words import agree, format_count, join_names
+from kschedx.autoscalers.cluster_autoscaler.empty_groups import why_unusable
+from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup
+from kschedx.autoscalers.cluster_autoscaler.packing import Packing
+from kschedx.autoscalers.cluster_autoscaler.templates import Template
+from kschedx.autoscalers.rejection import first_cause, rejection
+from kschedx.autoscalers.scale_up import GroupAnswer, Obstacle
+from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
+from kschedx.engine.plugin import CycleError
+from kschedx.engine.scheduler import Scheduler
+
+
+class NextNodes:
+    """Tries pods on the next node of a group."""
+
+    def __init__(self, packing: Packing, scheduler: Scheduler, *, reports: bool) -> None:
+        """`reports` is whether the autoscaler's status was read."""
+        self._packing = packing
+        self._scheduler = scheduler
+        self._reports = reports
+        self._with_node = cache(self._add)
+
+    def answer(self, group: NodeGroup, templates: Sequence[Template], pod: Pod) -> GroupAnswer:
+        if not templates:
+            return self._without_template(group, pod)
+        reasons = [self._rejection(template, pod) for template in templates]
+        if all(reasons):
+            return GroupAnswer(group.name, f"a new node would not take the pod: {reasons[0]}")
+        if group.skip_reason and not group.upcoming:
+            return _skipped(group)
+        if self._reports and group.status is None:
+            why = (
+                "one more would take the pod, but it is not known whether the autoscaler manages it"
+            )
+            return GroupAnswer(group.name, why, decided=False)
+        good = dict.fromkeys(t.zone for t, why in zip(templates, reasons, strict=True) if not why)
+        for template, why in zip(templates, reasons, strict=True):
+            if why and template.zone in good:
+                differ = "its nodes differ, and a new one like some of them would not take the pod"
+                return GroupAnswer(group.name, f"{differ}: {why}", decided=False)
+        if any(reasons):
+            zones = format_count(len({template.zone for template in templates}), "zone")
+            needed = join_names(sorted(good), "or")
+            why = f"its next node may come in any of {zones}, and the pod needs {needed}"
+            return GroupAnswer(
+                group.name, why, decided=False, remedy="one node group for each zone"
+            )
+        return GroupAnswer(group.name, "")
+
+    def _add(self, template: Template) -> tuple[str, Packing]:
+        larger = self._packing.fork()
+        return larger.add(template), larger
+
+    def _rejection(self, template: Template, pod: Pod) -> str:
+        """Return why a new node would reject the pod; empty if the pod fits."""
+        name, larger = self._with_node(template)
+        cluster = self._packing.cluster
+        # Most groups are for other pods, which shows without a view of the larger cluster.
+        with suppress(CycleError):
+            rules = self._scheduler.rules(cluster.view(pod), cluster)
+            first = rules.verdicts_on(larger.node(name))[:1]
+            if first and isinstance(first[0].causes[0], UntoleratedTaint | NodeAffinityMismatch):
+                return first_cause(first)
+        return rejection(pod, name, larger.cluster, self._scheduler)
+
+    def _without_template(self, group: NodeGroup, pod: Pod) -> GroupAnswer:
+        """Return the answer of a group that has no Ready node to copy."""
+        if group.skip_reason and not group.in_progress:
+            return GroupAnswer(group.name, group.skip_reason)
+        if why := why_unusable(group, pod, self._packing.cluster.snapshot):
+            return GroupAnswer(group.name, why)
+        state, remedy = "none of its nodes is ready", ""
+        if not group.nodes and not group.size:
+            state, remedy = "it has no nodes", "describe a node of it: --with node.yaml"
+        elif not group.nodes:
+            state = "nothing shows which nodes are its own"
+            state = "its first nodes are starting" if group.upcoming else state
+        reason = f"{state}, so the labels, taints and size of a new one are not known"
+        return GroupAnswer(group.name, reason, decided=False, remedy=remedy)
+
+
+def _skipped(group: NodeGroup) -> GroupAnswer:
+    is_full = group.obstacle is Obstacle.LIMIT
+    if is_full and group.missing:
+        start = agree(group.missing, "node starts", "nodes start")
+        why = f"{group.skip_reason}, but {group.missing} {start} now and may take the pod"
+        return GroupAnswer(group.name, why, decided=False)
+    why = f"{group.skip_reason}, although one more would take the pod"
+    return GroupAnswer(group.name, why, closeness=1 + is_full, obstacle=group.obstacle)

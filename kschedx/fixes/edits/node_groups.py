@@ -1,0 +1,111 @@
+"""Edits of the node groups that Cluster Autoscaler manages. They change its status too."""
+
+import shlex
+from collections.abc import Callable, Iterable
+from typing import ClassVar, Self
+
+from kschedx.api.cluster_autoscaler import GroupHealth, NodeGroupStatus
+from kschedx.api.node import Node
+from kschedx.api.pod import Pod
+from kschedx.api.quantity import exact
+from kschedx.api.record import replace
+from kschedx.api.words import format_count, join_all
+from kschedx.cluster.pools import status_map
+from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.node_groups import maximum_setting
+from kschedx.fixes.edits.added_nodes import AddNode
+from kschedx.fixes.edits.autoscaler import AutoscalerEdit
+from kschedx.fixes.edits.edit import Step, Wording
+from kschedx.snapshot.config_maps import with_node_groups
+from kschedx.snapshot.group_members import with_group_label
+
+Statuses = Iterable[NodeGroupStatus]
+
+
+class NodeGroupEdit(AutoscalerEdit):
+    """Base class of the edits that let a node group grow from `before` to `after` nodes."""
+
+    group: str
+    before: int
+    after: int
+
+    def milder(self) -> list[Self]:
+        return [replace(self, after=size) for size in range(self.before + 1, self.after)]
+
+
+class RaiseGroupMaximum(NodeGroupEdit):
+    """An edit that raises a node group's maximum size."""
+
+    code: ClassVar[str] = "raise-node-group-maximum"
+    parts: tuple[NodeGroupStatus, ...]
+    """The groups that share the setting. On GKE, these are a pool's groups in all its zones."""
+    like: str
+    """A node of the group's pool."""
+
+    @property
+    def _amount(self) -> str:
+        return f"{format_count(self.after, 'node')}{' per zone' if self.parts[1:] else ''}"
+
+    @property
+    def change(self) -> str:
+        return f"raise the maximum to {self._amount}"
+
+    @property
+    def message(self) -> str:
+        return f"{self.change} in node group {self.group}"
+
+    def describe(self, words: Wording) -> str:
+        return f"raise the maximum of node group {self.group} from {self.before} to {self._amount}"
+
+    def _setting(self, cluster: ClusterView) -> tuple[list[str], str]:
+        labels = cluster.nodes[self.like].labels
+        return maximum_setting(
+            labels, self.parts[0].name, self.parts[0].health.min_size, self.after
+        )
+
+    def caveats(self, words: Wording) -> tuple[str, ...]:
+        _, hint = self._setting(words.cluster)
+        return *filter(None, [hint]), *super().caveats(words)
+
+    def step(self, pod: Pod, cluster: ClusterView) -> Step:
+        return Step(self.code, self.message, command=shlex.join(self._setting(cluster)[0]))
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        def raised(group: NodeGroupStatus) -> NodeGroupStatus:
+            health = replace(group.health, max_size=self.after)
+            return replace(group, health=health) if group in self.parts else group
+
+        return _with_statuses(cluster, lambda groups: map(raised, groups))
+
+
+class AddNodeGroup(NodeGroupEdit):
+    """An edit that gives a pool a group in another zone, or of larger nodes. It starts with one."""
+
+    code: ClassVar[str] = "add-node-group"
+    node: AddNode
+
+    @property
+    def change(self) -> str:
+        needs = [f"in zone {zone}" for _, zone in self.node.labels]
+        if sizes := [f"{exact(name, amount)} {name}" for name, amount in self.node.room]:
+            needs.append(f"with at least {join_all(sizes)} allocatable")
+        maximum = f"give it a maximum of {format_count(self.after, 'node')}"
+        return f"add a node group like {self.group}, but {' '.join(needs)}, and {maximum}"
+
+    @property
+    def message(self) -> str:
+        return self.change
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        name = f"new:{self.node.name.replace('-', ':')}"  # no pool's name may be found in it
+        status = NodeGroupStatus(name, GroupHealth("Healthy", max_size=self.after))
+        node, *others = self.node.objects(self.node.names, cluster)
+        assert isinstance(node, Node)
+        larger = cluster.with_objects([with_group_label(node, status), *others])
+        return _with_statuses(larger, lambda groups: (*groups, status))
+
+
+def _with_statuses(cluster: ClusterView, change: Callable[[Statuses], Statuses]) -> ClusterView:
+    item = status_map(cluster.snapshot)
+    assert item is not None
+    return cluster.with_objects([replace(item, data=with_node_groups(item.data, change))])

@@ -1,0 +1,118 @@
+"""The least change of Cluster Autoscaler's node groups that helps a workload as far as any does.
+
+The autoscaler's replay without maxima shows which groups the pods need, and about how many nodes.
+Simulations then find the exact numbers, so that they also hold beside other waiting pods.
+"""
+
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Final, cast
+
+from kschedx.api.cluster_autoscaler import NodeGroupStatus
+from kschedx.api.pod import Pod
+from kschedx.api.record import Record, replace
+from kschedx.cluster.home import Home
+from kschedx.cluster.placement import ZONE
+from kschedx.cluster.pools import pools_of
+from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, GKE_POOL, OWN_LABEL
+from kschedx.fixes.amounts import least
+from kschedx.fixes.edits.edit import Edits, apply_all
+from kschedx.fixes.edits.node_groups import AddNodeGroup, NodeGroupEdit, RaiseGroupMaximum
+from kschedx.fixes.new_nodes import copies_for
+from kschedx.fixes.outcomes import Outcomes
+from kschedx.simulate.outcome import Outcome, StopCode
+
+GroupEdits = tuple[NodeGroupEdit, ...]
+_MAX_NEW_GROUPS: Final = 3
+"""The number of new node groups that are tried."""
+
+
+class NodeGroupSearch(Record):
+    """The search for changes of node groups for one pod's workload."""
+
+    pod: Pod
+    outcomes: Outcomes
+
+    def run(self, suitable: Sequence[NodeGroupStatus]) -> GroupEdits:
+        """Return the edits; none if waiting does as well. `suitable` are the pod's groups."""
+        waiting = self.outcomes.of((), self.pod)
+        if waiting and not (waiting.stop and waiting.stop.code is StopCode.NO_NODE):
+            return ()
+        plenty = len(self.outcomes.cluster.waiting) + (waiting.wanted if waiting else 0)
+        most: GroupEdits = tuple(dict.fromkeys(self._maxima(suitable, plenty)))
+        guess = self._guess(most) if most else ()
+        if (first := self.outcomes.of(guess, self.pod)) is None or waiting is None:
+            return guess
+        if not first.reaches_goal:
+            most = self._with_new_groups(most, plenty)
+        goal = self._progress(guess if first.reaches_goal else most)
+        if goal <= _progress(waiting):
+            return guess if _progress(first) > _progress(waiting) else ()
+        edits = guess if self._progress(guess) >= goal else most
+        return cast("GroupEdits", least(edits, lambda fewer: self._progress(fewer) >= goal))
+
+    def _progress(self, edits: Edits) -> tuple[int, ...]:
+        outcome = self.outcomes.of(edits, self.pod)
+        return _progress(outcome) if outcome else ()
+
+    def _maxima(self, suitable: Sequence[NodeGroupStatus], more: int) -> Iterator[NodeGroupEdit]:
+        """Yield an edit for each setting that limits one of these groups."""
+        pools = pools_of(self.outcomes.cluster)
+        groups = [*(group for pool in pools.items for group in pool.groups), *pools.empty_groups]
+        for group, status in ((g, s) for g in groups for s in g.statuses if s in suitable):
+            pool = [each for each in groups if each.name == group.name]
+            parts = tuple(part for each in pool for part in each.statuses)
+            like = next(node for each in (group, *pool) for node in each.nodes)
+            name, before = group.name, status.health.max_size
+            if GKE_POOL not in like.labels or any(p.health.max_size != before for p in parts):
+                own = f"{name} in {group.zone}" if group.zone else status.name
+                name, parts = own if parts[1:] else name, (status,)
+            yield RaiseGroupMaximum(name, before, before + more, parts, like.name)
+
+    def _guess(self, most: GroupEdits) -> GroupEdits:
+        """Return the maxima to which the groups of the pod's controller would grow without any."""
+        _, cluster = apply_all(most, self.pod, self.outcomes.cluster)
+        pods, owner = [view.pod for view in cluster.waiting.values()], self.pod.metadata.controller
+        own = {
+            self.pod.key,
+            *(pod.key for pod in pods if owner and pod.metadata.controller == owner),
+        }
+        assert self.outcomes.control_plane.autoscaling is not None
+        plan = self.outcomes.control_plane.autoscaling.of(cluster).plans(pods)[0]
+        counts = Counter(added.node.labels.get(OWN_LABEL) for added in plan)
+        used = {added.node.labels.get(OWN_LABEL) for added in plan if own.intersection(added.pods)}
+        sizes = (
+            (
+                edit,
+                max(part.health.cloud_provider_target + counts[part.name] for part in edit.parts),
+            )
+            for edit in most
+            if isinstance(edit, RaiseGroupMaximum) and any(p.name in used for p in edit.parts)
+        )
+        return tuple(replace(edit, after=size) for edit, size in sizes if size > edit.before)
+
+    def _with_new_groups(self, edits: GroupEdits, size: int) -> GroupEdits:
+        """Add groups in other zones or of larger nodes, while they help more pods."""
+        for _ in range(_MAX_NEW_GROUPS):
+            outcome = self.outcomes.of(edits, self.pod)
+            if outcome is None or outcome.stop is None or outcome.not_checked:
+                break
+            larger = ((*edits, new) for new in self._new_groups(outcome.stop.pod, size))
+            helping = (more for more in larger if self._progress(more) > _progress(outcome))
+            edits = next(helping, edits)
+        return edits
+
+    def _new_groups(self, key: str, size: int) -> Iterator[NodeGroupEdit]:
+        cluster = self.outcomes.cluster
+        pod = cluster.waiting.get(key) or cluster.view(self.pod)
+        home = Home(pod.pod, cluster)
+        for node in islice(copies_for(pod, home), _MAX_NEW_GROUPS * 2):
+            pool, labels = home.all_pools.by_node[node.like], dict(node.labels)
+            is_new = labels.pop(ZONE, None) not in (None, *pool.zones) or node.room
+            if is_new and pool.autoscaler == CLUSTER_AUTOSCALER and not (labels or node.untainted):
+                yield AddNodeGroup(pool.name, 0, size, node)
+
+
+def _progress(outcome: Outcome) -> tuple[int, ...]:
+    return outcome.reaches_goal, outcome.placed, outcome.ready
