@@ -177,8 +177,10 @@ def _tested_fixes(found: Investigation, manual: Fixes, replays: AllReplays) -> F
     undo = _rollback(found, plane) if not isinstance(diagnosis, Suspended) else None
     if undo is None:
         return fixes
-    others = (fix for fix in fixes.items if fix.sentences[0] != undo.sentences[0])
-    return replace(fixes, items=tuple(sorted((*others, undo), key=sort_key)))
+    items = [fix for fix in fixes.items if fix.sentences[0] != undo.sentences[0]]
+    # The others keep their order: a snapshot may lack what tells the revisions apart.
+    items.insert(sum(sort_key(fix) <= sort_key(undo) for fix in items), undo)
+    return replace(fixes, items=tuple(items))
 
 
 def _rollback(found: Investigation, plane: ControlPlane) -> Fix | None:

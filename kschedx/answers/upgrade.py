@@ -156,6 +156,7 @@ def simulate_upgrade(
             outcome=RolloutOutcome.NOT_CHECKED,
             reason=f"not modelled: {', '.join(not_modelled)}",
             not_checked=(*worst.not_checked, *not_modelled),
+            workload_outcome=None,
         )
         best = None
     at_risk = worst.outcome is RolloutOutcome.DEADLOCK and best is not None
@@ -256,7 +257,7 @@ def _if_template_is_invalid(report: RolloutReport, stuck: StuckRollout) -> Rollo
     if not (is_built_in and report.outcome.finding and any(invalid_resources(stuck.pod))):
         return report
     story = ("The API server refuses such a template, so no pod is replaced.",)
-    worst = replace(report.worst, ready=None, timeline=(), undo=None)
+    worst = replace(report.worst, ready=None, timeline=(), undo=None, workload_outcome=None)
     return replace(report, is_refused=True, story=story, warnings=(), key_events=(), worst=worst)
 
 

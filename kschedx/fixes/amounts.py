@@ -1,28 +1,27 @@
-"""The least that a fix must change: no needless edit, and no amount that is a step too large."""
+"""The amounts of a fix: enough to reach the goal, and not one step more.
+
+The edits propose amounts from one replay or a sum. Simulations then correct them.
+"""
 
 from bisect import bisect_left
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 
 from kschedx.fixes.edits.edit import Edits
+
+
+def fitted(edits: Edits, is_enough: Callable[[Edits], bool], pods: int) -> Edits:
+    """Return the mildest edits that are enough, with amounts for up to `pods` more; or none."""
+    stronger = tuple(edit.for_more(pods) for edit in edits)
+    return least(next(filter(is_enough, dict.fromkeys((edits, stronger))), ()), is_enough)
 
 
 def least(edits: Edits, is_enough: Callable[[Edits], bool]) -> Edits:
     """Return the mildest version of edits that are enough. One step less of any is not."""
     for place in reversed(range(len(edits))):
-        options = _milder(edits, place)
+        before, after = edits[:place], edits[place + 1 :]
+        options = [(*before, *after)] if edits[1:] else []
+        options += ((*before, edit, *after) for edit in edits[place].milder())
         # Most amounts are right already, which one simulation shows.
         if options and is_enough(options[-1]):
             edits = options[bisect_left(options[:-1], x=True, key=is_enough)]
     return edits
-
-
-def one_step_less(edits: Edits) -> Iterator[Edits]:
-    """Yield the edits with the next milder version of one of them, or without one that has none."""
-    for place in range(len(edits)):
-        yield from _milder(edits, place)[-1:]
-
-
-def _milder(edits: Edits, place: int) -> list[Edits]:
-    versions = [(), *((edit,) for edit in edits[place].milder())]
-    options = ((*edits[:place], *version, *edits[place + 1 :]) for version in versions)
-    return list(filter(None, options))

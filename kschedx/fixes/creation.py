@@ -1,6 +1,7 @@
 """The edits to try against each reason why the API server refuses a workload's pods."""
 
 from collections.abc import Iterator
+from functools import partial
 from typing import Final
 
 from kschedx.api.pod import Container, Pod
@@ -124,7 +125,10 @@ def _lower_request(
         return None
     most = share - (refusal.need - before)
     amounts = (after for after in lower_requests(name, before) if after <= most < before)
-    return next((LowerRequest(container, name, before, after) for after in amounts), None)
+    own = (each.resources for each in item.template.spec.containers if each.name == container)
+    is_default = any(name not in each.requests and name not in each.limits for each in own)
+    lower = partial(LowerRequest, container, name, before, replaces_default=is_default)
+    return next(map(lower, amounts), None)
 
 
 def lower_without_surge(refusal: CreationRefusal, item: Workload, admission: Admission) -> Edits:
@@ -154,9 +158,9 @@ def _for_quota(refusal: QuotaRefusal, item: Workload, admission: Admission) -> C
     more = 1 if resource == REPLICA_SETS else max(missing, 1)
     name, hard = counted_resource(resource), snapshot.all(ResourceQuota)[refusal.quota].spec.hard
     before, after = amount(name, hard[resource]), round_up(name, refusal.used + refusal.need * more)
-    yield Approach.ADD_CAPACITY, RaiseQuota(refusal.quota, resource, before, after)
+    yield Approach.ADD_CAPACITY, RaiseQuota(refusal.quota, resource, before, after, refusal.need)
     if lower := _lower_request(refusal, item, admission, item.desired_pods + surge):
-        yield Approach.GIVE_UP, lower
+        yield Approach.CORRECT if lower.replaces_default else Approach.GIVE_UP, lower
     elif resource.endswith("storage") and len(item.claim_templates) == 1:
         gibibytes = (before - refusal.used) // more >> 30
         if gibibytes > 0 and type(item) is StatefulSet:

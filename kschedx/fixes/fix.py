@@ -12,6 +12,7 @@ from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, as_sentence, join_names
 from kschedx.api.workloads.job import CronJob
 from kschedx.cluster.attachments import unattachable_nodes
+from kschedx.cluster.clock import format_duration
 from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import pods_of, template_owner
 from kschedx.cluster.statements import StatementKind
@@ -23,7 +24,7 @@ from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, PodEdit, Step
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.prices import Dip
-from kschedx.simulate.outcome import Outcome
+from kschedx.simulate.outcome import Outcome, StopCode
 from kschedx.snapshot.unknown_fields import has_placeholder
 
 _HELD: Final = "Do the steps that have no command first. Only then run this:"
@@ -138,7 +139,7 @@ class Fix(Record):
         """Return the fix with its outcome, and the fields that are derived from that."""
         if outcome is None:
             return replace(self, complete=False, result=self.result or "not checked")
-        is_counted = outcome.waiting > 1 and not outcome.not_checked
+        is_counted = outcome.waiting > 1 and not (outcome.not_checked or outcome.drain)
         return replace(
             self,
             outcome=outcome,
@@ -238,6 +239,11 @@ class Fix(Record):
 
 def _result(outcome: Outcome, nodes: Sequence[str]) -> str:
     """Return the outcome for programs that read `Fix.result`."""
+    if end := outcome.drain:
+        time = "" if end.seconds is None else f" in {format_duration(end.seconds)}"
+        return f"the {'drain' if end.cordoned else 'upgrade'} completes{time}"
+    if outcome.stop and outcome.stop.code is StopCode.HELD and not nodes:
+        return f"the rollout is held: {outcome.stop.reason}"
     if outcome.not_checked:
         return f"not checked: {outcome.not_checked}"
     if not (nodes or outcome.waiting) and outcome.replaces_pods:

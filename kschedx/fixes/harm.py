@@ -17,10 +17,11 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.words import agree, format_count, join_names
+from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.device_claims import device_claim_name
-from kschedx.cluster.names import relative_name, workload_name
+from kschedx.cluster.names import relative_name
 from kschedx.cluster.node_kinds import INCIDENTAL_LABELS, is_autopilot
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.operated.places import Place
@@ -49,7 +50,7 @@ from kschedx.fixes.edits.resources import LowerOverhead, LowerPodRequest, LowerR
 from kschedx.fixes.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.fixes.new_nodes import can_set_label
 from kschedx.fixes.prices import group_clause
-from kschedx.simulate.outcome import Outcome
+from kschedx.simulate.outcome import BARE_POD, Outcome
 
 if TYPE_CHECKING:
     from kschedx.cluster.readiness import WorkloadReadiness
@@ -179,42 +180,24 @@ def group_harm(edit: Edit, group: str, before: Batch, after: Batch) -> str:
     return f"it would evict {join_names(evicted)}" if evicted else ""
 
 
-def rollout_harm(  # noqa: PLR0913 - the results of two simulations
-    edits: Sequence[Edit],
-    pod: Pod,
-    cluster: ClusterView,
-    namespace: str = "",
-    *,
-    evicted: Sequence[Pod],
-    evicted_anyway: Collection[str],
-    displaced: int,
-    keeps_old_pods: bool = False,
+def rollout_harm(
+    edits: Sequence[Edit], outcome: Outcome, without: Outcome, item: Rollable, namespace: str
 ) -> str:
-    """Return the reason not to make these edits for a rollout; empty if they do no harm.
+    """Return the reason not to make a fix for a rollout because of its evictions; empty if none.
 
-    Edits do harm if they get a pod without a controller evicted, or scale a workload to zero.
-    Raising the priority does harm if it evicts running pods that then fit no node, or the
-    workload's own although its strategy `keeps_old_pods` until new ones are Ready.
-
-    `evicted` are the pods that the rollout evicts with the edits, and `evicted_anyway` those that
-    it evicts without them. `displaced` is the number of other workloads' pods that the edits leave
-    pending.
+    No fix may get a pod without a controller evicted. A higher priority does harm if it evicts
+    running pods that then fit no node, or the workload's own while its strategy needs them.
     """
-    reasons = []
-    bare = [victim.key for victim in evicted if victim.metadata.controller is None]
-    if lost := [key for key in bare if key not in evicted_anyway]:
-        them = agree(len(lost), "it", "them")
-        reasons.append(f"it evicts {_names(lost, namespace)}, and nothing recreates {them}")
-    elif any(isinstance(edit, RaisePriority) for edit in edits):
-        its_workload = workload_name(pod, cluster.snapshot, "")
-        others = [v for v in evicted if workload_name(v, cluster.snapshot, "") != its_workload]
-        running = [v for v in others if v.spec.node_name and v.key not in evicted_anyway]
-        waiting = sum(not victim.spec.node_name for victim in others)  # they lose nothing
-        if running and displaced > waiting:
-            reasons.append(_left_without_node([v.key for v in running], namespace))
-        elif keeps_old_pods and any(v.spec.node_name and v not in others for v in evicted):
-            reasons.append("its new pods would evict the old ones that still serve")
-    return _join([*reasons, harm(edits, pod, cluster, namespace)])
+    lost = [each for each in outcome.preempted if not set(each.pods) <= set(without.victims)]
+    if bare := [key for each in lost if each.workload.kind == BARE_POD for key in each.pods]:
+        them = agree(len(bare), "it", "them")
+        return f"it evicts {_names(bare, namespace)}, and nothing recreates {them}"
+    running = [each for each in lost if each.nodes and RaisePriority in map(type, edits)]
+    others = [each for each in running if each.workload != outcome.workload]
+    if any(each.returning is not None and each.returning < len(each.pods) for each in others):
+        return _left_without_node([key for each in others for key in each.pods], namespace)
+    evicts_own = item.needs_spare_capacity and others != running
+    return "its new pods would evict the old ones that still serve" if evicts_own else ""
 
 
 def drain_harm(

@@ -6,8 +6,8 @@ from kschedx.api.work import Allowance, SearchKind
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.amounts import least
 from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.fixes.edits.edit import Edits, PodEdit, apply_all
-from kschedx.fixes.edits.moves import MovePod
+from kschedx.fixes.edits.edit import Edits, PodEdit, apply_all, apply_to_workload
+from kschedx.fixes.edits.moves import moved_pods
 from kschedx.fixes.fix import Fix, pods_to_recreate
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.course import Course, after_waiting
@@ -35,8 +35,8 @@ class Outcomes:
     def simulate(self, edits: Edits, pod: Pod) -> Outcome:
         """Like `of`, for a diagnosis, which the work limit never cuts short."""
         course = self._course(edits, pod)
-        moved = [edit.pod for edit in edits if isinstance(edit, MovePod)]
-        return with_moves(course.outcome(then_restart=bool(edits)), moved, course.before)
+        outcome = course.outcome(then_restart=bool(edits))
+        return with_moves(outcome, moved_pods(edits), course.before)
 
     def among_all(self, pod: Pod) -> Outcome | None:
         """Return the outcome of waiting from one simulation, which all workloads share."""
@@ -67,9 +67,8 @@ class Outcomes:
     def _course(self, edits: Edits, pod: Pod) -> Course:
         course = Course.of(self.control_plane, self.cluster.snapshot, pod)
         changed, cluster = apply_all(edits, pod, self.cluster)
-        item = stored = course.item
-        for edit in edits:
-            item = item and edit.apply_to_workload(item)
+        stored = course.item
+        item = stored and apply_to_workload(edits, stored)
         if item and stored and item.template != stored.template:
             cluster = cluster.without_objects(Pod, pods_to_recreate(edits, pod, self.cluster))
         elif changed != pod and not (item and any(isinstance(e, PodEdit) for e in edits)):

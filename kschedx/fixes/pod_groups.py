@@ -108,8 +108,8 @@ class _GroupProblem(FixProblem[Trial]):
         result = f"{pods} of {key} {agree(outcome.pods, 'starts', 'start')}"
         reason = group_harm(edit, key, self.batch, outcome.batch)
         reason = reason or harm(trial.edits, self.member(), self.cluster)
-        effect = f"Then {pods} of the group would start."
-        return Fix(trial.edits, result, harm=reason, effects=(effect,))
+        shown = f"In a replay, {pods} of the group then {agree(outcome.pods, 'starts', 'start')}."
+        return Fix(trial.edits, result, harm=reason, effects=(), notes=(shown,))
 
     def describe(self, fix: Fix) -> Fix:
         return replace(fix, steps=steps(fix.edits, self.member(), self.cluster))

@@ -32,7 +32,9 @@ class Dip(Record):
     def of(cls, outcome: Outcome, words: Wording) -> Self | None:
         """Return the drop in an outcome, unless it also happens without the fix."""
         before, lowest, without = outcome.ready_before, outcome.lowest_ready, words.baseline
-        if lowest >= min(before, outcome.wanted, without.lowest_ready if without else before):
+        if outcome.drain or lowest >= min(
+            before, outcome.wanted, without.lowest_ready if without else before
+        ):
             return None
         name = words.name(f"{outcome.workload.namespace}/{outcome.workload.name}")
         return cls(name, before, lowest, has_more=not lowest and outcome.wanted > before)

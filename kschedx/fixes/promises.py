@@ -1,7 +1,7 @@
 """The one function that words an Outcome. No other code says what an action achieves."""
 
 import enum
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
@@ -15,11 +15,12 @@ from kschedx.api.words import (
     join_names,
     noun_and_names,
 )
+from kschedx.cluster.clock import format_duration
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.prices import Dip, group_clause
-from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome, Stop, StopCode
+from kschedx.simulate.outcome import BARE_POD, DrainEnd, Evictions, Outcome, Stop, StopCode
 
 _MAX_WORDS: Final = 25
 """Maximum number of words in a sentence that joins an effect and its drawback."""
@@ -34,6 +35,8 @@ class Action(enum.Enum):
     FIX = "the rollout"
     NEW_ROLLOUT = "this starts a rollout"
     ROLLBACK = "the rollback"
+    RECREATION = "the pods would then become Ready"
+    """The user deletes the workload, so that the API server accepts its new manifest."""
 
 
 def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -> Iterator[str]:
@@ -41,8 +44,14 @@ def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -
 
     `where` names the nodes that a single pod fits, such as "n1 or n2". It is left out if empty.
     """
+    if outcome.drain is not None:
+        yield from _drain(outcome, outcome.drain, words)
+        yield from [as_sentence(action.value)] if action is Action.NEW_ROLLOUT else []
+        return
     if outcome.not_checked:
         yield f"Not checked: whether this helps all pods, as {outcome.not_checked}."
+    elif action is Action.RECREATION:
+        yield from [as_sentence(action.value)] if outcome.reaches_goal else _rest(outcome, words)
     elif action is Action.WAIT:
         yield from _waiting(outcome, words)
     elif action is Action.PREEMPT:
@@ -51,7 +60,11 @@ def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -
         hoped = outcome.best if _may_fail(outcome) else outcome
         yield from _with_dip(_effect(hoped, words, action, where), Dip.of(outcome, words))
         yield from _rest(outcome, words)
+        yield from _room_for_others(outcome) if outcome.replaces_pods else ()
     yield from _evictions(outcome, words, action)
+    anyway = words.baseline.displaced if words.baseline else ()
+    if (count := len(outcome.displaced)) > max(outcome.left_pending, len(anyway)):
+        yield f"In the end, {format_count(count, 'other pod')} {agree(count, 'is', 'are')} Pending."
     if outcome.next_rollout is not None:
         yield f"The next rollout would stop: {_obstacle(outcome.next_rollout, 'its first pod')}."
     if outcome.assumptions and outcome.replaces_pods:
@@ -81,6 +94,9 @@ def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str
         clause = (
             f"{_share(outcome)}{then} {fit}" if outcome.best.placed else "this alone is not enough"
         )
+    elif words.baseline and words.baseline.stop and words.baseline.stop.code is StopCode.REFUSED:
+        pods = agree(outcome.waiting or outcome.wanted, "pod is", "pods are")
+        clause = f"its {pods}{then} created, and {'fits' if pods == 'pod is' else 'fit'}"
     elif others := len(outcome.others_placed):
         more = agree(others, "one of another workload", f"{others} of other workloads")
         every = _all(max(outcome.placed, 1) + others)
@@ -141,6 +157,12 @@ def _rest(outcome: Outcome, words: Wording) -> Iterator[str]:
         yield "The pod still fits no node."
     elif stop.code is not StopCode.NO_NODE or outcome.replaces_pods:
         yield f"Then {_obstacle(stop, 'the next pod')}."
+
+
+def _room_for_others(outcome: Outcome) -> Iterator[str]:
+    if outcome.reaches_goal and (count := len(outcome.others_placed)):
+        pending = f"{format_count(count, 'pod')} that {agree(count, 'is', 'are')} Pending now"
+        yield f"That includes room for {pending}."
 
 
 def _obstacle(stop: Stop, pod: str) -> str:
@@ -228,6 +250,80 @@ def _replacements(outcome: Outcome, words: Wording) -> Iterator[str]:
         yield "Not checked: whether the evicted pods come back."
     elif count and not bare:
         yield f"The evicted {agree(count, 'pod gets another node', 'pods get other nodes')}."
+
+
+def _drain(outcome: Outcome, end: DrainEnd, words: Wording) -> Iterator[str]:
+    """Yield how a drain ends with a fix, and the harm that it would not do without the fix."""
+    baseline = words.baseline or outcome
+    without = baseline.drain or end
+    time = "" if end.seconds is None else f" in {format_duration(end.seconds)}"
+    hope = "".join(f", if {assumption}" for assumption in outcome.assumptions)
+    completes = f"the {'drain' if end.cordoned else 'upgrade'} completes{time}{hope}"
+    yield f"Then {'every evicted pod fits' if without.completes else completes}."
+    yield from _room_for_others(outcome)
+    known = set(_drain_harm(without, {}, words))
+    harm = _drain_harm(end, {each.workload: each for each in without.workloads}, words)
+    yield from (sentence for sentence in harm if sentence not in known)
+    if not set(outcome.victims) <= set(baseline.victims):
+        yield from _evictions(outcome, words, Action.FIX)
+
+
+def _drain_harm(
+    end: DrainEnd, anyway: Mapping[ObjectName, Outcome], words: Wording
+) -> Iterator[str]:
+    """Yield the losses and the drops of Ready pods that are deeper than `anyway`, and lost data."""
+    nodes = agree(len(end.cordoned), f"{few_names(end.cordoned)} is", "the nodes are")
+    meanwhile = f" while {nodes} cordoned" if end.cordoned else ""
+    worse, dips, unsure, hidden = (list[Outcome]() for _ in range(4))
+    for each in end.workloads:
+        other, loses = anyway.get(each.workload), each.ready_after < each.ready_before
+        if loses and not each.not_checked:
+            worse += [each] if other is None or each.ready_after < other.ready_after else []
+        elif loses and each.workload.kind == BARE_POD:
+            unsure.append(each)
+        elif each.lowest_ready < (other.lowest_ready if other else each.ready_before):
+            dips.append(each)
+        # A replica that was Pending has got a node, so the numbers hide that another one waits.
+        hidden += [each] if each.pending and not loses else []
+    if worse:
+        yield f"But {describe_loss(worse)}{meanwhile if all(w.pending for w in worse) else ''}."
+    yield from (f"{each.not_checked}, but that is not checked." for each in unsure[:1])
+    for each in hidden[:1]:
+        yield f"But an evicted pod of {each.workload} would stay Pending{meanwhile}."
+    if down := [str(each.workload) for each in dips if not each.lowest_ready]:
+        yield f"Meanwhile, {few_names(down)} {agree(len(down), 'is', 'are')} down."
+    if fewer := [each for each in dips if each.lowest_ready]:
+        drop = f"drops from {fewer[0].ready_before} to {fewer[0].lowest_ready}"
+        names = few_names([str(each.workload) for each in fewer])
+        yield f"For a while, {names} {agree(len(fewer), drop, 'have fewer')} Ready pods."
+    yield from lost_data(end, words)
+
+
+def describe_loss(losing: Sequence[Outcome]) -> str:
+    """Describe a drain's lasting loss of Ready pods, as "Deployment prod/web would stay down"."""
+    first, name = losing[0], losing[0].workload
+    if losing[1:]:
+        return f"{name} and {format_count(len(losing) - 1, 'other workload')} would lose Ready pods"
+    if name.kind == BARE_POD:
+        return f"pod {name.namespace}/{name.name} would be gone for good"
+    if not first.ready_after:
+        return f"{name} would stay down"
+    lost = first.ready_before - first.ready_after
+    is_refused = first.stop is not None and first.stop.code is StopCode.REFUSED
+    fate = "not be created again" if is_refused else "not become Ready"
+    pods = agree(lost, "a pod", f"{lost} pods")
+    return f"{pods} of {name} would {'stay Pending' if first.pending else fate}"
+
+
+def lost_data(end: DrainEnd, words: Wording) -> Iterator[str]:
+    """Yield sentences on the data that a drain or a node upgrade destroys."""
+    if end.lost_data:
+        yield f"The emptyDir data of {words.pods(end.lost_data)} is lost."
+    if claims := end.lost_claims:
+        nodes = agree(
+            len(claims), "an old node, and is lost with it", "old nodes, and is lost with them"
+        )
+        yield f"The data of {noun_and_names('claim', claims)} is on the disks of {nodes}."
 
 
 def _victims(lost: Evictions, words: Wording) -> str:

@@ -24,11 +24,11 @@ from kschedx.explain.rejections.funnel import Stage, without_nodes
 from kschedx.explain.rejections.funnel_rows import group_sentence
 from kschedx.fixes.advice import advise
 from kschedx.fixes.candidates import is_fixable
-from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Edits, PodEdit
 from kschedx.fixes.fix import Fix, Fixes, for_manifests
-from kschedx.fixes.order import sort_key
+from kschedx.fixes.order import in_order
+from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.gate.findings import Suspect, own_fix
 from kschedx.gate.suspects import of_diagnosis
@@ -38,7 +38,7 @@ VOLUME_PLUGINS: Final = frozenset({"VolumeBinding", "VolumeRestrictions", "Volum
 _MAX_CAUSE_LINES: Final = 6
 _MAX_NODE_GROUPS: Final = 3
 _MAX_FIXES: Final = 2
-_MAX_COPIES: Final = 100
+_MAX_COPIES: Final = 1000
 
 
 class DiagnosedPod(Record, dict=True):
@@ -126,32 +126,25 @@ class DiagnosedPod(Record, dict=True):
         if explanation.scheduler_message:
             yield f"scheduler message: {explanation.scheduler_message}"
 
-    def find_fixes(self, not_created: int = 0) -> tuple[Fix, ...]:
-        """Return the best few fixes for the pod.
+    def find_fixes(self, outcomes: Outcomes, not_created: int = 0) -> tuple[Fix, ...]:
+        """Return the best few fixes for the pod, in the same order as `kschedx why`.
 
-        They are in the same order as in `kschedx why`, except that fixes which help only some of
-        the waiting pods come later. `not_created` further pods like it need a node too.
+        `not_created` further pods like it need a node too.
         """
         evidence, diagnosis = self.evidence, self.diagnosis
-        hints = Hints(tuple(diagnosis.edits(evidence)), self._allows, may_move=_is_real)
+        first = tuple(diagnosis.edits(evidence))
+        hints = Hints(first, self._allows, may_move=_is_real, outcomes=outcomes)
         found: Sequence[Fix] = ()
-        copies = min(not_created, _MAX_COPIES)
-        cluster, unsimulated = (
-            _with_copies(self.attempt.pod, copies, evidence.cluster),
-            not_created - copies,
-        )
+        cluster = _with_copies(self.attempt.pod, min(not_created, _MAX_COPIES), evidence.cluster)
         if hints.first or is_fixable(self.attempt):
             found = fixes_for_pod(self.attempt, cluster, self.scheduler, hints=hints).items
         # The pod and its claims do not exist yet, so there is nothing to wait for or to look at.
         manual = [step for step in diagnosis.manual_steps(evidence) if step.changes]
-        items = sorted(
-            (*map(Fix.of_manual_step, manual), *found),
-            key=lambda fix: (fix.placed_count != fix.waiting_count, sort_key(fix)),
-        )
-        shown, first = tuple(items[:_MAX_FIXES]), own_fix(items)
-        if first is not None and first not in shown:
-            shown = (*shown[:-1], first)
-        best = Fixes(tuple(_for_more(self._without_own_pod(fix), unsimulated) for fix in shown))
+        items = list(in_order((*map(Fix.of_manual_step, manual), *found)))
+        shown, own = tuple(items[:_MAX_FIXES]), own_fix(items)
+        if own is not None and own not in shown:
+            shown = (*shown[:-1], own)
+        best = Fixes(tuple(map(self._without_own_pod, shown)))
         return tuple(
             map(for_manifests, advise(best, evidence.pod, evidence.cluster, new=True).items)
         )
@@ -186,22 +179,3 @@ def _with_copies(pod: PodView, count: int, cluster: ClusterView) -> ClusterView:
         metadata = replace(pod.pod.metadata, name=f"{pod.pod.name}-{number}", uid="")
         cluster = cluster.with_waiting(cluster.view(replace(pod.pod, metadata=metadata)))
     return cluster
-
-
-def _for_more(fix: Fix, more: int) -> Fix:
-    """Correct the counts of a fix for `more` waiting pods, with which it was not replayed."""
-    replayed, placed = fix.waiting_count or fix.uncounted_pods, fix.placed_count
-    if not replayed or not more:
-        return fix
-    waiting = replayed + more
-    fix = replace(fix, result=fix.result_for_one or fix.result)
-    if placed and placed != fix.waiting_count:
-        return replace(fix, waiting_count=waiting)
-    edits = tuple(
-        replace(edit, count=-(-edit.count * waiting // replayed))
-        if isinstance(edit, AddNode)
-        else edit
-        for edit in fix.edits
-    )
-    fix = replace(fix, waiting_count=None, placed_count=None, uncounted_pods=waiting)
-    return replace(fix, edits=edits, is_estimate=AddNode.code in fix.codes)

@@ -13,6 +13,7 @@ from kschedx.gate import suspects
 from kschedx.gate.applied import Applied
 from kschedx.gate.diagnosed_pod import DiagnosedPod
 from kschedx.gate.findings import Finding, part_of, pods_would_not
+from kschedx.gate.outcomes import AppliedOutcomes
 from kschedx.gate.targets import SCALED, CheckTarget
 from kschedx.simulate.autoscaler import why_no_node, why_scale_up_is_unknown
 from kschedx.simulate.controllers.kinds import controller_of
@@ -130,14 +131,19 @@ class NewPods(Record, dict=True):
                 blocked.append(BlockedVolume(target, volumes[0], len(volumes), wanted))
         return blocked
 
+    @cached_property
+    def _outcomes(self) -> AppliedOutcomes:
+        return AppliedOutcomes(self.applied)
+
     def no_node_findings(self, code: str, workloads: Iterable[PendingPods]) -> Iterator[Finding]:
         for pending in workloads:
             finding = self._no_node_finding(code, pending)
             more = _not_created_yet(
                 self.applied, pending, wanted_pods(self.applied, pending.target)
             )
-            fixes = pending.first.find_fixes(more) if self.applied.with_fixes else ()
-            yield replace(finding, fixes=fixes)
+            if self.applied.with_fixes:
+                finding = replace(finding, fixes=pending.first.find_fixes(self._outcomes, more))
+            yield finding
 
     def _no_node_finding(self, code: str, pending: PendingPods) -> Finding:
         target, first = pending.target, pending.first

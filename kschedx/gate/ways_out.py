@@ -20,18 +20,21 @@ from kschedx.api.workloads.workload import Rollable, as_rollable
 from kschedx.cluster.ownership import replicas_of, template_of
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.commands import join_commands, kubectl, patch_command
+from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix
+from kschedx.fixes.promises import Action, promise
 from kschedx.gate.applied import Applied, apply
 from kschedx.gate.delivery import Delivery, delete_objects
 from kschedx.gate.targets import NEW, CheckTarget
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.end_state import read_outcome
+from kschedx.simulate.world import World
 from kschedx.snapshot.admission.defaults import apply_defaults
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import key_of
 
-_READY: Final = "The pods would then become Ready."
 _NO_WAY: Final = "Keep the old value. The pods would not become Ready if you recreated the {}"
 _UNTESTED: Final = "kschedx cannot tell whether the pods would then become Ready."
 
@@ -47,17 +50,18 @@ class _Way(Record):
     orphans: Sequence[Pod] = ()
     """The old pods that keep running without a controller."""
 
-    def fix(self, *, is_known: bool) -> Fix:
+    def fix(self, world: World | None) -> Fix:
+        """Return the way as a fix. `world` is its simulation, unless that could not be decided."""
         action, *notes = self.sentences
         steps = tuple(ManualStep(action, command=command) for command in self.commands)
-        return Fix(
-            steps[:1],
-            "its pods become Ready" if is_known else "not replayed",
-            complete=is_known,
-            replayed=is_known,
-            steps=tuple(step.instructions for step in steps),
-            told=(as_sentence(action), *notes, _READY if is_known else _UNTESTED),
-        )
+        fix = Fix(steps[:1], "its pods become Ready", steps=tuple(s.instructions for s in steps))
+        if world is None:
+            told = as_sentence(action), *notes, _UNTESTED
+            return replace(fix, result="not replayed", complete=False, replayed=False, told=told)
+        outcome = read_outcome(world, self.target.owner)
+        words = Wording(Pod(), world.initial.cluster, self.target.shown.namespace)
+        told = as_sentence(action), *notes, *promise(outcome, words, Action.RECREATION)
+        return replace(fix.with_outcome(outcome), told=told)
 
 
 def ways_out(delivery: Delivery, control_plane: ControlPlane) -> Mapping[ObjectName, Fix]:
@@ -100,7 +104,7 @@ def _fix(way: _Way, applied: Applied) -> Fix:
     subjects = {str(way.target.owner), *(live.key for live in applied.pods(way.target))}
     is_known = applied.world.settled and subjects.isdisjoint(applied.world.not_checked)
     if _works(way, applied) or not is_known:
-        return way.fix(is_known=is_known)
+        return way.fix(applied.world if is_known else None)
     return Fix.of_manual_step(ManualStep(_NO_WAY.format(way.target.shown.kind), changes=False))
 
 

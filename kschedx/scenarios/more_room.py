@@ -6,7 +6,6 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, format_count
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_kinds import closed_control_plane
 from kschedx.cluster.pod_view import PodView
@@ -22,8 +21,6 @@ from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.edits.nodes import Uncordon
 from kschedx.fixes.moves import MAX_HARMLESS_MOVES, MoveSearch
 from kschedx.fixes.new_nodes import copies_for, node_like
-from kschedx.simulate.bystanders import is_bystander
-from kschedx.simulate.world import World
 
 _MAX_ROUNDS: Final = 16
 """The number of simulations in which nodes are added. Each may double those of one kind."""
@@ -147,15 +144,3 @@ class MoreRoom(Record, dict=True):
         return (
             name in self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False).feasible
         )
-
-
-def rival_sentences(edits: Edits, world: World, *, told: int = 0) -> Iterator[str]:
-    """Yield a sentence if pods that are Pending now take part of the nodes that the edits add.
-
-    It is left out if they are no more than the `told` pods that the answer names already.
-    """
-    new = {name for edit in edits if isinstance(edit, AddNode) for name in edit.names}
-    pods = (event.pod for event in world.events if event.code == "bound" and event.node in new)
-    if (count := sum(is_bystander(world, live) for live in pods)) > told:
-        pending = f"{format_count(count, 'pod')} that {agree(count, 'is', 'are')} Pending now"
-        yield f"That includes room for {pending}."

@@ -1,15 +1,14 @@
 """The search for fixes for a workload whose pods are not created, for `why`, `check` and rollouts.
 
 An edit is followed by admission again. Once that accepts the pods, the workload is simulated. Each
-further refusal adds an edit, so that one fix ends all of them.
+further refusal adds an edit, and so does a pod that then gets no node, so that one fix ends all.
 """
 
 from collections.abc import Callable, Container, Iterator, Sequence
-from itertools import islice
-from typing import Any, Final
+from functools import cache, partial
+from typing import Any, Final, cast
 
 from kschedx.api.record import replace
-from kschedx.api.words import agree
 from kschedx.api.work import Allowance, SearchKind
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.clock import Timing
@@ -17,25 +16,24 @@ from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT
 from kschedx.cluster.ownership import Owner, pods_of
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.quotas import QuotaRefusal, next_quota_refusals
-from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload import WorkloadState, has_failure_on_record
-from kschedx.cluster.workload_progress import living
 from kschedx.explain.evidence import Subject, workload_evidence
 from kschedx.explain.investigation import Investigation, investigate
 from kschedx.fixes.advice import advise
+from kschedx.fixes.amounts import fitted, least
 from kschedx.fixes.candidates import is_fixable
 from kschedx.fixes.creation import edits_against, lower_without_surge
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.creation import CorrectServiceAccount, Resume, SetResources
-from kschedx.fixes.edits.edit import Approach, Edit, Edits, PodEdit, apply_all
+from kschedx.fixes.edits.edit import Approach, Edit, Edits, PodEdit, apply_all, apply_to_workload
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.resources import LowerRequest
 from kschedx.fixes.edits.workloads import RaiseQuota, SetStrategy
-from kschedx.fixes.fix import NEEDED_TOO, Effect, Fix, Fixes, steps
+from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import harm
-from kschedx.fixes.order import sort_key
+from kschedx.fixes.order import in_order
 from kschedx.fixes.placing import work_to_place
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
@@ -44,14 +42,14 @@ from kschedx.scenarios.rollout.fixes import (
     RolloutFixProblem,
     leaner_strategies,
 )
-from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.scenarios.story import evidence_of
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.controllers.templates import pod_from_template
-from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.end_state import read_outcome
+from kschedx.simulate.outcome import Outcome, StopCode
 from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
@@ -61,7 +59,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_EDITS: Final = 8
 _BACKOFF: Final = "Its controller may take up to 17 minutes to try again."
-_NOT_PLACED: Final = "The API server then accepts its pods."
+_MAX_SECOND_STEPS: Final = 2
+_NOT_SIMULATED: Final = (
+    "The API server then accepts its pods. Not checked: whether they get a node."
+)
 
 
 class _Trial(Trial, kw_only=True):
@@ -99,23 +100,18 @@ class RefusalProblem(FixProblem[_Trial]):
         self._simulates = bool(nodes) and is_affordable and not why_not_simulated(item)
         self._recorded_for = recorded_for or Owner.of(item)
         self._backs_off = has_failure_on_record(snapshot, item) and not item.runs_to_completion
-        self._has_pods = any(living(pods_of(snapshot, item)))
-        self._fit = agree(
-            item.desired_pods,
-            "Its pod is then created, and fits.",
-            "Its pods are then created, and fit.",
-        )
         self._has_own_answer = not (stuck or scenario)
         """Whether the fixes are the whole answer, and no rollout or drain adds its own."""
         self._scenario = scenario or self._apply_workload
+        self._run = cache(lambda edits: self._scenario(*self._apply(edits)))
         if not (stuck or scenario) and isinstance(item, Rollable) and self._simulates:
             stuck = StuckRollout(Rollout(plane, snapshot, [item], deletes_old_pods=True).simulate())
         self.rollout = None if stuck is None else RolloutFixProblem(stuck)
         self._advice: Sequence[ManualStep] = ()
         self._has_lower_request = False
         """Whether a lower request is known to work with the workload's strategy as it is."""
-        self._pending: dict[Edits, Investigation] = {}
-        """The pod that stays Pending with each set of edits that ends the refusals."""
+        self._in_two_steps: set[Edits] = set()
+        """The fixes that also have a step against the pod that would stay Pending."""
 
     def fixes(
         self, found: Investigation | None = None, *, new: bool = True, namespace: str | None = None
@@ -127,12 +123,11 @@ class RefusalProblem(FixProblem[_Trial]):
         tested = search(self, SearchLimits(max_per_kind=1))
         is_solved = any(fix.approach is not Approach.GIVE_UP for fix in tested.items)
         kept = (s for s in self._advice if not (tested.items and s.approach is Approach.GIVE_UP))
-        items = (*tested.items, *map(Fix.of_manual_step, () if is_solved else kept))
-        items = tuple(sorted(items, key=sort_key))
-        second = self._fix_for_pending_pod(items[0]) if items and self._has_own_answer else ()
-        fixes = replace(tested, items=(*items[:1], *second, *items[1:]))
-        new = new or self.rollout is not None
-        return advise(fixes, self._pod, self._written, namespace=namespace, new=new)
+        items = in_order((*tested.items, *map(Fix.of_manual_step, () if is_solved else kept)))
+        has_short = any(f.complete and f.edits not in self._in_two_steps for f in tested.items)
+        ordered = sorted(items, key=lambda fix: has_short and fix.edits in self._in_two_steps)
+        tell = partial(advise, namespace=namespace, new=new, baseline=self._outcome(()))
+        return tell(replace(tested, items=tuple(ordered)), self._pod, self._written)
 
     def trials(self) -> Iterator[_Trial]:
         resumes = [
@@ -149,27 +144,30 @@ class RefusalProblem(FixProblem[_Trial]):
     def replay(self, trial: _Trial) -> Fix | _Trial | None:
         for refusal in self._refusals(trial.edits)[:1]:
             is_new = (refusal.code, refusal.about) not in trial.ended
-            goes_on = is_new or any(isinstance(edit, RaiseQuota) for edit in trial.edits[-1:])
+            goes_on = is_new or RaiseQuota in map(type, trial.edits[-1:])
             if not goes_on or trial.depth >= _MAX_EDITS:
                 return None
             return next(self._extended(trial, refusal), None)
-        fix = self._outcome(trial.edits)
-        self._has_lower_request |= fix is not None and LowerRequest.code in fix.codes
-        return fix and replace(
-            fix, approach=trial.approach, targeted=trial.approach < Approach.GIVE_UP
-        )
+        edits = fitted(trial.edits, self._reaches_goal, self._item.desired_pods)
+        edits = edits or self._with_second_step(trial.edits)
+        if not edits and self.rollout and trial.edits[0].changes_strategy:
+            return None
+        if not edits and self._outcome(()):
+            edits = least(trial.edits, lambda fewer: not self._refusals(fewer))
+        fix = self._tested(edits or trial.edits)
+        self._has_lower_request |= LowerRequest.code in fix.codes
+        return replace(fix, approach=trial.approach, targeted=trial.approach < Approach.GIVE_UP)
 
     def describe(self, fix: Fix) -> Fix:
+        fix = self.rollout.with_next_rollout(fix) if self.rollout else fix
         is_woken = any(isinstance(edit, PodEdit | Resume) for edit in fix.edits)
-        prices = (*fix.prices, _BACKOFF) if self._backs_off and not is_woken else fix.prices
-        return replace(fix, steps=steps(fix.edits, self._pod, self._written), prices=prices)
+        notes = (*fix.notes, _BACKOFF) if self._backs_off and not is_woken else fix.notes
+        return replace(fix, steps=steps(fix.edits, self._pod, self._written), notes=notes)
 
     def _extended(self, trial: _Trial, refusal: CreationRefusal) -> Iterator[_Trial]:
         """Yield the trial with each edit that may end the refusal, the best first."""
-        item, cluster = self._apply(trial.edits)
-        options = list(
-            edits_against(refusal, item, Admission(cluster.snapshot, self._plane.server))
-        )
+        item, snapshot = self._apply(trial.edits)
+        options = list(edits_against(refusal, item, Admission(snapshot, self._plane.server)))
         if refusal.code.endswith("-missing"):
             advice = self._investigate(refusal, item).manual_steps
             meant = (
@@ -198,14 +196,15 @@ class RefusalProblem(FixProblem[_Trial]):
             # other.
             same = [other for other in trial.edits if _field(other) == _field(edit)]
             if not same or isinstance(edit, RaiseQuota):
-                edits = (*(other for other in trial.edits if other not in same), edit)
+                edits = (
+                    *(other for other in trial.edits if other not in same),
+                    edit.for_more(item.desired_pods) if same else edit,
+                )
                 yield _Trial(edits, approach=max(approach, trial.approach), ended=ended)
 
-    def _apply(self, edits: Edits) -> tuple[Workload, ClusterView]:
-        item: Any = self._item
-        for edit in edits:
-            item = edit.apply_to_workload(item)
-        return item, apply_all(edits, self._pod, self._cluster)[1]
+    def _apply(self, edits: Edits) -> tuple[Workload, Snapshot]:
+        _, cluster = apply_all(edits, self._pod, self._cluster)
+        return apply_to_workload(edits, cast("Any", self._item)), cluster.snapshot
 
     def _investigate(self, refusal: CreationRefusal, item: Workload) -> Investigation:
         state = WorkloadState(*Owner.of(item), item.desired_pods, 0, 0, (refusal,))
@@ -213,23 +212,19 @@ class RefusalProblem(FixProblem[_Trial]):
 
     def _refusals(self, edits: Edits) -> Sequence[CreationRefusal]:
         """Return what refuses the workload's pods after the edits."""
-        item, cluster = self._apply(edits)
-        admission = Admission(cluster.snapshot, self._plane.server)
+        item, snapshot = self._apply(edits)
+        admission = Admission(snapshot, self._plane.server)
         if found := list(self._plane.refusals.of(item, admission, self._recorded_for)):
             return found
         if self.rollout is not None:
             return self.rollout.simulate(edits).run.refusals
         if not self._simulates:
-            found = list(next_quota_refusals(item, pods_of(cluster.snapshot, item), admission))
+            found = list(next_quota_refusals(item, pods_of(snapshot, item), admission))
             is_leaner = any(isinstance(edit, SetStrategy) for edit in edits)
             # Its old pods then go first, and the lower request was computed to fit after that.
             cuts = {edit.resource for edit in edits if is_leaner and isinstance(edit, LowerRequest)}
             return [each for each in found if _quota_resource(each) not in cuts]
         return list(filter(None, [self._run(edits).refusal_of(Owner.of(item))]))
-
-    def _run(self, edits: Edits) -> World:
-        item, cluster = self._apply(edits)
-        return self._scenario(item, cluster.snapshot)
 
     def _apply_workload(self, item: Workload, snapshot: Snapshot) -> World:
         simulation = Simulation(World(self._plane, snapshot, Timing()))
@@ -239,64 +234,51 @@ class RefusalProblem(FixProblem[_Trial]):
         simulation.run()
         return simulation.world
 
-    def _outcome(self, edits: Edits) -> Fix | None:
-        """Return edits that end all refusals as a fix, with what then becomes of the pods."""
+    def _outcome(self, edits: Edits) -> Outcome | None:
         if self.rollout is not None:
-            fix = self.rollout.replay(Trial(edits))
-            if isinstance(fix, Fix):
-                is_new = self._has_own_answer and LowerRequest.code in fix.codes
-                rollout = "This starts a rollout, which" if is_new else "The rollout then"
-                then = Effect(f"{rollout} completes") if self._has_pods else self._fit
-                return replace(fix, effects=fix.effects or (then,))
-            if edits[0].changes_strategy:
-                return None
-            run = self.rollout.simulate(edits).run
-            if fix is not None and not run.outcome.stops:  # fewer edits do as well
-                return self._outcome(fix.edits)
-            is_open = run.outcome is RolloutOutcome.NOT_CHECKED
-            verdict = "The rest is not checked" if is_open else "That is not enough"
-            then = Effect(f"{verdict}: {run.reason}")
-            stuck = self.rollout.simulate(edits).worst
-            if not is_open and (live := stuck.stuck_pod) is not None and not live.node:
-                then = self._stays_pending(edits, stuck.world, live)
-        elif self._simulates:
-            world = self._run(edits)
-            pods = [p for p in world.store.pods_of_workload(Owner.of(self._item)) if p.active]
-            if pods and all(live.node for live in pods):
-                return Fix(edits, "its pods are created and fit", effects=(self._fit,))
-            then = "But not all of them get a node now."
-            for live in [live for live in pods if not live.node][:1]:
-                if live.key not in world.not_checked:
-                    then = self._stays_pending(edits, world, live)
-        else:
-            then = "Not checked: whether they get a node."
-        fix = Fix(edits, "its pods are created", complete=False, effects=(_NOT_PLACED, then))
-        is_judged = self.rollout or self._simulates
-        return fix if is_judged else replace(fix, harm=harm(edits, self._pod, self._cluster))
+            return self.rollout.outcome(edits)
+        before, owner = self._plane.initial_state(self._cluster.snapshot), Owner.of(self._item)
+        return read_outcome(self._run(edits), owner, before) if self._simulates else None
 
-    def _stays_pending(self, edits: Edits, world: World, live: LivePod) -> str:
-        """Return the sentences that the pod would get once it exists, and keep it for its fix."""
-        found = investigate(replace(evidence_of(world, live), planned=True))
-        self._pending[edits] = found
-        told = (
-            f"That is not enough, as a pod would stay Pending: {found.reason}.",
-            *(sentence.text for sentence in found.story[:1]),
+    def _reaches_goal(self, edits: Edits) -> bool:
+        outcome = None if self._refusals(edits) else self._outcome(edits)
+        return outcome is not None and outcome.reaches_goal
+
+    def _tested(self, edits: Edits) -> Fix:
+        if self.rollout is not None:
+            return self.rollout.tested(edits)
+        if outcome := self._outcome(edits):
+            return Fix(edits).with_outcome(outcome)
+        fix = Fix(
+            edits, "its pods are created", complete=False, effects=(), notes=(_NOT_SIMULATED,)
         )
-        return " ".join(told)
+        return replace(fix, harm=harm(edits, self._pod, self._cluster))
 
-    def _fix_for_pending_pod(self, first: Fix) -> Iterator[Fix]:
-        """Yield the first fix that `why` has for the pod which stays Pending after fix 1."""
-        found = self._pending.get(first.edits)
-        if found is None or not is_fixable(found.evidence.attempt):
-            return
-        evidence, scheduler = found.evidence, self._plane.scheduler_for(self._pod)
-        hints = Hints(found.edits, found.diagnosis.allows, never_met=evidence.never_met)
+    def _with_second_step(self, edits: Edits) -> Edits:
+        """Add what `why` has for the pod that then stays Pending; none if that is not enough."""
+        outcome = self._outcome(edits)
+        if not (outcome and outcome.stop and outcome.stop.code is StopCode.NO_NODE):
+            return ()
+        world = self.rollout.simulate(edits).worst.world if self.rollout else self._run(edits)
+        evidence = evidence_of(world, world.store.pods[outcome.stop.pod])
+        if outcome.not_checked or edits[0].changes_strategy or not is_fixable(evidence.attempt):
+            return ()
+        found = investigate(replace(evidence, planned=True))
+
+        def allows(more: Edits) -> bool:  # the simulation's own nodes and pods are not real
+            is_new = {*map(_field, more)}.isdisjoint(map(_field, edits))
+            is_real = all(_is_real(edit, self._cluster.nodes) for edit in more)
+            return is_new and is_real and found.diagnosis.allows(more)
+
+        hints = Hints(found.edits, allows, never_met=evidence.never_met)
+        scheduler = self._plane.scheduler_for(self._pod)
         fixes = fixes_for_pod(evidence.attempt, evidence.cluster, scheduler, hints=hints).items
-        nodes = self._cluster.nodes
-        # The simulation's own nodes and pods are not in the cluster.
-        for fix in islice((f for f in fixes if all(_is_real(e, nodes) for e in f.edits)), 1):
-            made = steps(fix.edits, self._pod, self._written)
-            yield replace(fix, steps=made, complete=False, effects=(NEEDED_TOO,))
+        for fix in fixes[:_MAX_SECOND_STEPS]:
+            both = fitted((*edits, *fix.edits), self._reaches_goal, outcome.wanted)
+            if both and both[0].code == edits[0].code:  # else another fix does it alone
+                self._in_two_steps.add(both)
+                return both
+        return ()
 
 
 def _is_real(edit: Edit, nodes: Container[str]) -> bool:

@@ -257,4 +257,5 @@ class AutoscalerLoop:
         )
         if live is not None:
             world.record("node-added", live, ordered.node.name)
+        world.scaled_up[ordered.node.name] = ordered.node
         nodes.add(world, ordered.node, ordered.like)

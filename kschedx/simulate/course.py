@@ -62,8 +62,8 @@ class Course(Record):
         simulation, first = self._run(self.control_plane.without_ties, choices)
         others = list(self._other_outcomes(first, simulation.world))
         outcome = Outcome.worst_of([first, *others])
-        if then_restart and outcome.stop is None and outcome.reaches_goal:
-            return replace(outcome, next_rollout=self._restart(simulation))
+        if then_restart and self.item and outcome.stop is None and outcome.reaches_goal:
+            return replace(outcome, next_rollout=next_rollout(simulation, self.item))
         return outcome
 
     def outcome_in(self, world: World) -> Outcome:
@@ -104,16 +104,18 @@ class Course(Record):
             outcome = replace(outcome, ready=outcome.wanted, placed=outcome.waiting, stop=None)
         return simulation, outcome
 
-    def _restart(self, simulation: Simulation) -> Stop | None:
-        """Restart the workload once all is done, and return what stops its first new pod."""
-        world, item = simulation.world, self.item
-        if item is None or not item.replaces_pods or not world.is_idle:
-            return None
-        simulation.apply_workloads([with_restart_annotation(item)])
-        simulation.run(_first_pod_is_ready(world, self.owner))
-        after = self.outcome_in(world)
-        is_stuck = after.stop is not None and after.stop.code in _LACKS
-        return after.stop if is_stuck and not (after.ready or after.not_checked) else None
+
+def next_rollout(simulation: Simulation, item: Rollable) -> Stop | None:
+    """Restart a workload once all is done, and return what stops its first new pod."""
+    world, owner = simulation.world, Owner.of(item)
+    if not item.replaces_pods or not world.is_idle:
+        return None
+    simulation.apply_workloads([with_restart_annotation(item)])
+    simulation.run(_first_pod_is_ready(world, owner))
+    mark_unknown_scale_ups(world, pods_under(owner, world.store))
+    after = read_outcome(world, owner)
+    is_stuck = after.stop is not None and after.stop.code in _LACKS
+    return after.stop if is_stuck and not (after.ready or after.not_checked) else None
 
 
 def after_waiting(control_plane: ControlPlane, snapshot: Snapshot) -> World | None:

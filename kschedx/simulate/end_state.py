@@ -17,6 +17,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
 from kschedx.engine.scheduler import Scheduler
+from kschedx.simulate.bystanders import Anyway
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.events import SimulationEvent
@@ -30,7 +31,7 @@ from kschedx.simulate.world import World
 
 def read_outcome(world: World, owner: Owner, before: InitialState | None = None) -> Outcome:
     """Return how far a workload has got. `before` is the cluster without the tested edits."""
-    return _EndState(world, owner, before or world.initial).outcome()
+    return EndState(world, owner, before or world.initial).outcome()
 
 
 def pods_under(owner: Owner, store: ObjectStore) -> list[LivePod]:
@@ -39,15 +40,23 @@ def pods_under(owner: Owner, store: ObjectStore) -> list[LivePod]:
     return [live for live in ([bare] if bare else store.pods_of_workload(owner)) if live.active]
 
 
-class _EndState(Record, dict=True):
+class EndState(Record, dict=True):
+    """One workload in a simulation that has ended."""
+
     world: World
     owner: Owner
     before: InitialState
+    anyway: Anyway | None = None
+    """What happens even without a rollout or a drain. All other preemptions are then its doing."""
+    events: Sequence[SimulationEvent] | None = None
+    """The events to read, if not all. A drain gives each of its many workloads its own."""
 
     def outcome(self) -> Outcome:
         first = pods_under(self.owner, self.before.store)
         with_node = [live for live in first if live.node]
-        waiting = min(max(len(first), self._wanted) - len(with_node), self._wanted_before)
+        most = max(self._wanted, self._wanted_before)
+        waiting = min(max(len(first), self._wanted) - len(with_node), most)
+        lowest, after = self._ready_counts()
         # A surge pod that the fix's rollout adds is none of those that waited.
         needed = max(min(len(first), len(self._pods)), self._wanted)
         lacking = max(0, needed - sum(bool(live.node) for live in self._pods))
@@ -57,10 +66,11 @@ class _EndState(Record, dict=True):
             ObjectName(*self.owner),
             self._wanted,
             ready=sum(live.ready for live in self._new),
-            ready_before=sum(live.ready for live in first),
-            lowest_ready=self._lowest_ready(),
+            ready_before=len(self._ready_in(self.before)),
+            lowest_ready=lowest,
             waiting=waiting,
             placed=max(0, waiting - lacking),
+            ready_after=after,
             replaces_pods=len(self._updated(with_node)) < len(with_node) or self._restarts_pods,
             stop=self._stop(),
             added_nodes=tuple(self._added_nodes()),
@@ -107,7 +117,7 @@ class _EndState(Record, dict=True):
 
     @cached_property
     def _own_events(self) -> list[SimulationEvent]:
-        return list(filter(self._owns, self.world.events))
+        return list(filter(self._owns, self._events))
 
     @property
     def _restarts_pods(self) -> bool:
@@ -117,9 +127,19 @@ class _EndState(Record, dict=True):
         )
         return stops and self._wanted >= self._wanted_before
 
-    def _lowest_ready(self) -> int:
-        first = pods_under(self.owner, self.world.initial.store)
-        ready = {(live.key, live.uid) for live in first if live.ready}
+    @property
+    def _events(self) -> Sequence[SimulationEvent]:
+        return self.world.events if self.events is None else self.events
+
+    def _ready_in(self, state: InitialState) -> set[tuple[str, str]]:
+        pods = (live for live in pods_under(self.owner, state.store) if live.ready)
+        return {
+            (live.key, live.uid) for live in pods if not (self.anyway and self.anyway.has(live))
+        }
+
+    def _ready_counts(self) -> tuple[int, int]:
+        """Return the number of Ready pods at its lowest, and in the end."""
+        ready = self._ready_in(self.world.initial)
         lowest = len(ready)
         for event in self._own_events:
             if event.code == "ready":
@@ -129,7 +149,7 @@ class _EndState(Record, dict=True):
             ):
                 ready.discard((event.pod.key, event.pod.uid))
                 lowest = min(lowest, len(ready))
-        return lowest
+        return lowest, len(ready)
 
     def _stop(self) -> Stop | None:
         world, pods = self.world, self._pods
@@ -175,9 +195,10 @@ class _EndState(Record, dict=True):
     def _preemptions(self) -> list[SimulationEvent]:
         """Those by the workload's pods, and in turn by the replacements of their victims."""
         found, losers = list[SimulationEvent](), set[Owner | None]()
-        for event in self.world.events:
+        for event in self._events:
             follows = event.pod.owner in losers and not self.world.initial.has(event.pod)
-            if event.code == "preempts" and (self._owns(event) or follows):
+            is_caused = self.anyway is not None and not self.anyway.has(event.pod)
+            if event.code == "preempts" and (self._owns(event) or follows or is_caused):
                 found.append(event)
                 victims = filter(None, map(self.before.store.pods.get, event.facts["victims"]))
                 losers.update(victim.owner for victim in victims)
@@ -185,10 +206,11 @@ class _EndState(Record, dict=True):
 
     @cached_property
     def _victims(self) -> list[LivePod]:
-        """The preempted pods that ran before. One that has just got its node loses nothing."""
+        """The preempted pods. One that has just got its node loses nothing, if it comes back."""
         keys = dict.fromkeys(key for event in self._preemptions for key in event.facts["victims"])
         pods = filter(None, map(self.before.store.pods.get, keys))
-        return [live for live in pods if live.node and live.active]
+        may_run = self.anyway is not None  # a rollout or a drain takes a while
+        return [live for live in pods if live.active and (live.node or may_run or not live.owner)]
 
     def _evictions(self) -> Iterator[Evictions]:
         world, cluster = self.world, self.world.cluster
@@ -218,7 +240,7 @@ class _EndState(Record, dict=True):
         broken = {key for event in self._preemptions for key in event.facts["budgets"]}
         victims = {(live.key, live.uid) for live in self._victims if live.ready}
         budgets, down = self.world.initial.snapshot.all(PodDisruptionBudget), Counter[str]()
-        for event in self.world.events if victims else ():
+        for event in self._events if victims else ():
             if event.code == "deleted" and (event.pod.key, event.pod.uid) in victims:
                 for key in self.world.initial.budgets.of(event.pod.pod):
                     down[key] += 1
@@ -230,9 +252,9 @@ class _EndState(Record, dict=True):
 
     def _added_nodes(self) -> Iterator[PoolGrowth]:
         owners = {live.owner for live in self._victims} - {None}
-        bound = (event for event in self.world.events if event.code == "bound")
+        bound = (event for event in self._events if event.code == "bound")
         used = {e.node for e in bound if self._owns(e) or e.pod.owner in owners}
-        nodes = (self.world.cluster.nodes[name].node for name in used & self.world.new_nodes)
+        nodes = filter(None, map(self.world.scaled_up.get, used))
         counts = Counter(
             (pool_label(node), KARPENTER if NODE_POOL in node.labels else CLUSTER_AUTOSCALER)
             for node in nodes
@@ -242,7 +264,7 @@ class _EndState(Record, dict=True):
     def _others_placed(self) -> Iterator[str]:
         old, new = self.before.cluster, self.world.initial.cluster
         own = {live.node for live in self._pods}
-        for event in self.world.events:
+        for event in self._events:
             if event.code == "bound" and event.pod.key in old.waiting and not self._owns(event):
                 was, now = old.nodes.get(event.node), new.nodes.get(event.node)
                 is_edited = now is not None and (was is None or _differ(was, now))
@@ -285,10 +307,10 @@ def _by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, E
         found[owner] = Evictions(
             ObjectName(kind if lost[0].owner else BARE_POD, owner.namespace, name),
             tuple(live.key for live in lost),
-            _count_with_node(owner, before.store),
+            _count_with_node(owner, before.store) + sum(not live.node for live in lost),
             returning=len(lost),
             priority=max(live.view.priority for live in lost),
-            nodes=tuple(dict.fromkeys(live.node for live in lost)),
+            nodes=tuple(dict.fromkeys(live.node for live in lost if live.node)),
         )
     return found
 

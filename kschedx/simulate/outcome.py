@@ -8,6 +8,7 @@ from typing import Final
 
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, replace
+from kschedx.cluster.clock import Seconds
 from kschedx.cluster.references import ObjectName
 
 BARE_POD: Final = "Pod"
@@ -65,6 +66,22 @@ class Evictions(Record):
     nodes: Hidden[tuple[str, ...]] = ()
 
 
+class DrainEnd(Record):
+    """How a drain or a node upgrade ends."""
+
+    completes: bool
+    seconds: Seconds | None
+    """The duration; null if it rests too much on assumed times."""
+    cordoned: tuple[str, ...]
+    """The nodes that are cordoned in the end. An upgrade has none."""
+    workloads: tuple[Outcome, ...]
+    """The outcome of each workload that the drain touches."""
+    lost_data: tuple[str, ...] = ()
+    """The pods whose emptyDir data is lost, as "namespace/name"."""
+    lost_claims: tuple[str, ...] = ()
+    """The claims whose data is on the own disks of replaced nodes."""
+
+
 class Outcome(Record):
     """How far a workload gets in a simulation that runs until nothing changes."""
 
@@ -79,6 +96,8 @@ class Outcome(Record):
     """The number of pods that lacked a node before, or were not created."""
     placed: int
     """The number of those that get a node."""
+    ready_after: int = 0
+    """The number of Ready pods in the end, of any revision."""
     replaces_pods: bool = False
     """Whether it takes a rollout, because pods of an older revision had a node."""
     stop: Stop | None = None
@@ -99,12 +118,20 @@ class Outcome(Record):
     """The best end, if Kubernetes allows several. This outcome is then the worst."""
     next_rollout: Stop | None = None
     """What would stop a restart afterwards at its first pod; null if nothing is known to."""
+    displaced: tuple[str, ...] = ()
+    """The pods of other workloads that a simulated rollout leaves Pending."""
+    drain: DrainEnd | None = None
+    """The end of the whole drain, if that is the goal; otherwise null."""
     nodes: Hidden[tuple[str, ...]] = ()
     """The nodes that the workload's pods get, in that order."""
+    pending: Hidden[tuple[str, ...]] = ()
+    """The replacements of drained pods that get no node."""
 
     @published
     def reaches_goal(self) -> bool:
         """Whether no pod is left waiting, and any rollout goes as far as its settings allow."""
+        if self.drain is not None:
+            return self.drain.completes
         is_unrelated = self.stop is not None and self.stop.code in _NO_OBSTACLES
         is_done = self.stop is None or (is_unrelated and self.placed == self.waiting)
         return is_done and not self.not_checked
@@ -133,6 +160,7 @@ class Outcome(Record):
             other is not None
             and other.reaches_goal
             and len(other.victims) <= len(self.victims)
+            and len(other.displaced) <= len(self.displaced)
             and len(other.others_placed) >= len(self.others_placed)
             and other.added_count <= self.added_count
         )

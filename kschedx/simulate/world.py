@@ -12,6 +12,7 @@ from typing import Any, ClassVar, Final, TypeVar
 
 from kschedx.api.devices import ResourceClaimTemplate
 from kschedx.api.meta import Object
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod, PodCondition
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.storage import PersistentVolumeClaim
@@ -131,6 +132,8 @@ class World:
         """The controller of each workload, which `controller_of` creates on first use."""
         self.new_workloads: set[Owner] = set()
         """Workloads that are created during the simulation, and so have no pods in the snapshot."""
+        self.scaled_up: dict[str, Node] = {}
+        """The nodes that an autoscaler has added, by name."""
         self.new_nodes: set[str] = set()
         self.dirty: dict[Owner, None] = {}
         """Workloads whose controllers need to sync."""

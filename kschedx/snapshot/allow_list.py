@@ -381,6 +381,7 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     "deployment.kubernetes.io/revision": Text.NUMBER,
     DO_NOT_DISRUPT: Text.DURATION,
     SAFE_TO_EVICT: Text.WORD,
+    "kubectl.kubernetes.io/restartedAt": Text.TIME,
     "kubernetes.io/config.mirror": Text.PRESENCE,
     "pv.kubernetes.io/bind-completed": Text.PRESENCE,
     "pv.kubernetes.io/bound-by-controller": Text.PRESENCE,

@@ -20,9 +20,9 @@ def test_a_remedy_that_was_tried_in_vain_is_no_step_of_a_fix():
     )
 
     assert [fix.codes for fix in found] == [
-        ("add-node", "restart-elsewhere"),
         ("add-node", "honor-taints-in-spread"),
         ("restart-elsewhere", "restart-elsewhere", "add-node"),
+        ("add-node", "allow-one-eviction"),  # before a restart that leaves a pod Pending
     ]
 
 

@@ -5,6 +5,8 @@ import pytest
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
+from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.cluster.references import ObjectName
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.placement import HonorTaints
@@ -16,6 +18,7 @@ from kschedx.render.text.page import Style
 from kschedx.render.text.upgrade import render_upgrade
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.scenarios.rollout.change import with_requests
+from kschedx.simulate.outcome import Evictions, Outcome
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     choice,
@@ -55,8 +58,9 @@ def test_higher_priority_fix_evicts_the_competing_pod() -> None:
     fix = _fix(_report(cluster(*TWO, SET, owned)), "raise-priority")
 
     assert fix.text == (
-        "Give StatefulSet web a higher priority, with a new PriorityClass of value 1. It then "
-        "evicts hungry, and later any pod of lower priority."
+        "Give StatefulSet web a higher priority, with a new PriorityClass of value 1. The rollout "
+        "then completes. It then evicts pod hungry. Not checked: whether the evicted pods come "
+        "back. From then on, its pods may evict any pod of lower priority."
     )
     assert fix.commands[0] == "kubectl create priorityclass priority-1 --value=1"
     assert fix.commands[1].startswith("kubectl patch statefulset/web -n default --type=json -p")
@@ -236,7 +240,8 @@ def test_fix_that_displaces_a_pod_in_the_first_second_is_harmful() -> None:
 def test_competing_pod_is_held_back_by_a_real_operation(owner, action: str) -> None:
     fix = _fix(_report(cluster(*TWO, SET, pod("hungry", "3", owner=owner))), "hold-pods")
 
-    assert fix.text == f"{action} until the rollout is done. Ask its owner first."
+    then = "The rollout then completes. Ask its owner first."
+    assert fix.text == f"{action} until the rollout is done. {then}"
     suspend = """kubectl patch job/load -n default -p '{"spec":{"suspend":true}}'"""
     assert fix.commands == ((suspend,) if action.startswith("Suspend") else ())
 
@@ -254,17 +259,13 @@ def test_pod_is_held_only_if_scaling_down_removes_it(kind: str, running: str, he
 
 @pytest.mark.parametrize(("displaced", "harmful"), [(0, False), (1, True)])
 def test_higher_priority_must_not_leave_a_running_pod_without_a_node(displaced, harmful) -> None:
-    view = ClusterView.of(cluster(*TWO, SET, pod("dns", "1", on="n1", owner=("ReplicaSet", "dns"))))
-    replica, victim = (view.snapshot.all(Pod)[f"default/{name}"] for name in ("web-0", "dns"))
+    without = Outcome(ObjectName("StatefulSet", "default", "web"), 2, 0, 2, 1, 0, 0)
+    dns = ObjectName("ReplicaSet", "default", "dns")
+    lost = Evictions(dns, ("default/dns",), of=1, returning=1 - displaced, nodes=("n1",))
+    item = cluster(*TWO, SET).all(StatefulSet)["default/web"]
 
-    reason = rollout_harm(
-        [RaisePriority(1, "")],
-        replica,
-        view,
-        evicted=[victim],
-        evicted_anyway=(),
-        displaced=displaced,
-    )
+    outcome = replace(without, evictions=(lost,))
+    reason = rollout_harm([RaisePriority(1, "")], outcome, without, item, "")
 
     assert reason == ("it would evict default/dns, which then fits no node" if harmful else "")
 
@@ -312,7 +313,8 @@ def test_a_daemon_sets_request_is_lowered_until_it_fits_the_fullest_node() -> No
     (fix,) = simulate_upgrade(snapshot, [bigger], choice(), options()).fixes
 
     assert fix.text == (
-        "Lower the cpu request of DaemonSet web from 2500m to 1800m, if that is enough for it."
+        "Lower the cpu request of DaemonSet web from 2500m to 1800m, if that is enough for it. "
+        "The rollout then completes."
     )
 
 

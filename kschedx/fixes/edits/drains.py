@@ -63,8 +63,7 @@ class AddDrainOptions(Edit):
     def caveats(self, words: Wording) -> tuple[str, ...]:
         caveats = []
         if self.with_data:
-            pods = words.pods(self.with_data)
-            caveats.append(f"The emptyDir data of {pods} is lost, so ask the owner first.")
+            caveats.append("Ask whoever needs that data first.")
         if BYPASS in self.added:
             caveats.append("This ignores all disruption budgets, so ask their owners first.")
         return tuple(caveats)

@@ -386,6 +386,13 @@ def apply_all(edits: Edits, pod: Pod, cluster: ClusterView) -> tuple[Pod, Cluste
     return pod, cluster
 
 
+def apply_to_workload(edits: Edits, workload: W) -> W:
+    """Return the workload after the edits."""
+    for edit in edits:
+        workload = edit.apply_to_workload(workload)
+    return workload
+
+
 def _guard_containers(patch: Sequence[Operation], workload: Templated) -> tuple[Operation, ...]:
     """Add "test" operations to a JSON patch that check the names of the patched containers.
 

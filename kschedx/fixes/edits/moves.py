@@ -129,6 +129,11 @@ class MovePod(Edit):
         return Step(self.code, self.message, command=command)
 
 
+def moved_pods(edits: Edits) -> list[str]:
+    """Return the pods that the moves among these edits evict."""
+    return [edit.pod for edit in edits if isinstance(edit, MovePod)]
+
+
 def move_prices(edits: Edits, words: Wording) -> Iterator[str]:
     """Yield sentences on what the moves among these edits cost."""
     pods = words.cluster.snapshot.all(Pod)

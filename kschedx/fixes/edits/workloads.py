@@ -8,7 +8,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.quantity import PODS, exact
 from kschedx.api.record import replace
-from kschedx.api.round_amounts import round_amounts
+from kschedx.api.round_amounts import round_amounts, round_up
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.strategy import StrategyChange
@@ -334,6 +334,7 @@ class RaiseQuota(KeyedEdit):
     before: int
     """The present limit, in millicores for cpu and in whole units otherwise."""
     after: int
+    per_pod: int
 
     @property
     def hard(self) -> str:
@@ -342,6 +343,10 @@ class RaiseQuota(KeyedEdit):
     def milder(self) -> list[Self]:
         amounts = round_amounts(counted_resource(self.resource), self.before, self.after)
         return [replace(self, after=each) for each in amounts]
+
+    def for_more(self, pods: int) -> Self:
+        after = self.after + pods * self.per_pod
+        return replace(self, after=round_up(counted_resource(self.resource), after))
 
     def message_in(self, namespace: str) -> str:
         quota = relative_name(self.quota, namespace)

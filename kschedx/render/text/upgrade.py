@@ -51,10 +51,9 @@ def _write_rollout(page: Page, report: RolloutReport) -> None:
     write_sentences(page, report.caveats)
     if page.style.details and report.policies:
         _write_policies(page, report.policies)
-    completes = ", and completes" if all(fix.complete for fix in report.fixes) else ""
     later = any(RecreatePods.code in fix.codes for fix in report.fixes)
     when = "" if report.under_way or later else " before the rollout"
-    heading = f"What to do{when} (each was simulated{completes})"
+    heading = f"What to do{when} (each was simulated)"
     simulated = any(fix.replayed for fix in report.fixes)
     refers_to_why = bool(report.already_pending) and not simulated
     if refers_to_why:

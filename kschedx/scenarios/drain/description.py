@@ -7,6 +7,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.record import replace
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.cluster.budgets import format_budget_limit, never_allows
 from kschedx.cluster.clock import Seconds
@@ -26,8 +27,10 @@ from kschedx.scenarios.drain.report import (
 )
 from kschedx.scenarios.story import victims_of
 from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
+from kschedx.simulate.end_state import EndState
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.outcome import Outcome
 from kschedx.simulate.scheduling import format_rejection, why_pending
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
@@ -83,7 +86,7 @@ class _Description:
             )
             for each in simulated.drained
         )
-        blocked = simulated.all_blocked
+        blocked, outcomes = simulated.all_blocked, self._outcomes()
         return DrainRun(
             outcome=self._outcome(),
             seconds=max((step.at for step in simulated.steps), default=0),
@@ -98,7 +101,8 @@ class _Description:
             held_by=tuple(
                 dict.fromkeys(line for each in blocked for line in self._budget_obstacles(each))
             ),
-            workloads=tuple(self._workloads()),
+            workloads=tuple(map(self._readiness, outcomes)),
+            workload_outcomes=tuple(outcomes),
             budgets=tuple(self._budgets()),
             came_back=tuple(self._came_back()),
             preempted=victims_of(simulated.own_events),
@@ -243,62 +247,49 @@ class _Description:
             self.not_simulated[Owner.of(live.pod)] = f"{operator} may recreate pod {live.key}"
         return owner or Owner.of(live.pod)
 
-    def _workloads(self) -> Iterator[WorkloadReadiness]:
-        """Yield the number of Ready pods of each workload that the drain affects."""
-        # A large cluster has many pods in namespaces that the drain does not touch.
-        namespaces = {event.pod.pod.namespace for event in self.simulated.own_events}
-        ready = {
-            live.uid or live.key: self._workload(live)
-            for live in self.world.initial.store.pods.values()
-            if live.pod.namespace in namespaces
-            if live.ready and live.active and not self.simulated.anyway.has(live)
-        }
-        before = Counter(ready.values())
-        now, lowest = Counter(before), dict(before)
-        touched: dict[Owner | None, None] = {}
+    def _outcomes(self) -> list[Outcome]:
+        """Return the outcome of each workload that the drain affects, the worst first."""
+        events: dict[Owner | None, list[SimulationEvent]] = {}
         for event in self.simulated.own_events:
-            workload, pod = self._workload(event.pod), event.pod.uid or event.pod.key
-            if event.code == "ready":
-                ready[pod] = workload
-                now[workload] += 1
-            elif event.code in ("deleted", "gone", "refused") and ready.pop(pod, None) is not None:
-                now[workload] -= 1
-                lowest[workload] = min(lowest.get(workload, 0), now[workload])
-            if event.code in ("deleted", "eviction-refused", "gone"):
-                touched[workload] = None
-        counts = [
-            self._readiness(workload, before[workload], lowest.get(workload, 0), now[workload])
-            for workload in touched
-            if workload
-        ]
-        yield from sorted(
-            counts, key=lambda each: (each.after - each.before, each.lowest > 0, each.workload)
+            events.setdefault(self._workload(event.pod), []).append(event)
+        outcomes = (
+            self._outcome_of(workload, own)
+            for workload, own in events.items()
+            if workload and any(e.code in ("deleted", "eviction-refused", "gone") for e in own)
+        )
+        return sorted(
+            outcomes,
+            key=lambda o: (o.ready_after - o.ready_before, o.lowest_ready > 0, str(o.workload)),
         )
 
-    def _readiness(
-        self, workload: Owner, before: int, lowest: int, after: int
-    ) -> WorkloadReadiness:
-        pending = [live for live in self._left_pending if self._workload(live) == workload]
-        for live in (live for live in pending if live.key in self.world.not_checked):
-            self.not_simulated[workload] = self.world.not_checked[live.key]
-            pending = []
-        reason = why_pending(self.world, pending[0]) if pending else ""
-        refusal = self.world.refusal_of(workload)
-        if refusal is not None and not pending:
+    def _outcome_of(self, workload: Owner, events: list[SimulationEvent]) -> Outcome:
+        world = self.world
+        outcome = EndState(world, workload, world.initial, self.simulated.anyway, events).outcome()
+        pending = [live.key for live in self._left_pending if self._workload(live) == workload]
+        doubt = next(filter(None, map(world.not_checked.get, reversed(pending))), "")
+        not_checked = doubt or self.not_simulated.get(workload, "")
+        return replace(outcome, pending=() if doubt else tuple(pending), not_checked=not_checked)
+
+    def _readiness(self, outcome: Outcome) -> WorkloadReadiness:
+        name, world, reason = outcome.workload, self.world, ""
+        refusal = world.refusal_of(Owner(name.kind, name.namespace, name.name))
+        if outcome.pending:
+            reason = why_pending(world, world.store.pods[outcome.pending[0]])
+        elif refusal is not None:
             reason = f"its new pods are refused: {refusal.message}"
-        elif after < before and not pending:
-            reason = "nothing recreates it" if workload.kind == "Pod" else "its pods are not Ready"
+        elif outcome.ready_after < outcome.ready_before:
+            reason = "nothing recreates it" if name.kind == "Pod" else "its pods are not Ready"
         return WorkloadReadiness(
-            str(workload),
-            before,
-            lowest,
-            after,
-            tuple(live.key for live in pending),
-            self.not_simulated.get(workload, reason),
-            workload not in self.not_simulated,
+            str(name),
+            outcome.ready_before,
+            outcome.lowest_ready,
+            outcome.ready_after,
+            outcome.pending,
+            outcome.not_checked or reason,
+            not outcome.not_checked,
             refusal is not None,
-            workload.kind,
-            f"{workload.namespace}/{workload.name}",
+            name.kind,
+            f"{name.namespace}/{name.name}",
         )
 
     def _came_back(self) -> Iterator[str]:

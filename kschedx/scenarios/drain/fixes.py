@@ -5,7 +5,6 @@ from typing import Final
 
 from kschedx.api.record import cached_property, replace
 from kschedx.api.words import few_names
-from kschedx.cluster.clock import format_duration
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.added_nodes import AddNode
@@ -18,7 +17,7 @@ from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.harm import drain_harm, harm
 from kschedx.fixes.search import FixProblem, SearchLimits, search
-from kschedx.scenarios.drain.damage import DrainDamage
+from kschedx.scenarios.drain.damage import end_of, long_grace_period, outcome_of
 from kschedx.scenarios.drain.description import describe
 from kschedx.scenarios.drain.kubectl import (
     NEEDED_OPTION,
@@ -39,10 +38,8 @@ from kschedx.scenarios.drain.remedies import (
 from kschedx.scenarios.drain.report import DrainOutcome, DrainRun
 from kschedx.scenarios.drain.risks import (
     is_hopeless,
-    with_needed_options,
     with_quick_stops,
 )
-from kschedx.scenarios.more_room import rival_sentences
 from kschedx.simulate.controllers.disruption import covered_pods
 
 _MAX_DEPTH: Final = 5
@@ -64,9 +61,12 @@ def drain_fixes(
     """
     if not _is_stuck(simulated):
         return Fixes()
-    fixes = search(_DrainProblem(simulated, blocking, remedies), SearchLimits(only_minimal=True))
-    pod, cluster = simulated.blocked[0].pod.pod, simulated.world.initial.cluster
-    items = advise(Fixes(fixes.items[:MAX_FIXES]), pod, cluster, namespace="").items
+    problem = _DrainProblem(simulated, blocking, remedies)
+    fixes = search(problem, SearchLimits(only_minimal=True))
+    live, before = simulated.blocked[0].pod, simulated.world.initial
+    baseline = outcome_of(simulated, end_of(simulated, problem.without_edits), live, before)
+    shown = Fixes(fixes.items[:MAX_FIXES])
+    items = advise(shown, live.pod, before.cluster, namespace="", baseline=baseline).items
     items = tuple(_with_manual_steps_first(_shorten(fix)) for fix in items)
     return replace(fixes, items=items, avoid=fixes.avoid[:MAX_FIXES])
 
@@ -186,7 +186,10 @@ class _DrainProblem(FixProblem[DrainTrial]):
         return simulated
 
     def rank(self, fix: Fix) -> tuple[int, ...]:
-        return fix.cost, len(fix.edits)
+        """Put fixes last that leave an evicted pod without a node."""
+        end = fix.outcome.drain if fix.outcome else None
+        is_partial = end is not None and any(each.pending for each in end.workloads)
+        return is_partial, fix.cost, len(fix.edits)
 
     def is_first(self, fix: Fix) -> bool:
         return len(fix.edits) == 1  # a later trial may show that a step is needless
@@ -230,36 +233,20 @@ class _DrainProblem(FixProblem[DrainTrial]):
         run = describe(simulated)
         if run.outcome is not DrainOutcome.COMPLETES:
             return None
-        plan = self.stuck.maintenance
         reason, warning = self._harm(trial, simulated, run)
-        what = "the upgrade completes" if plan.replacement else "the drain completes"
-        lowest = [
-            f"{each.workload} keeps {each.lowest} of {each.before} Ready pods"
-            for each in run.workloads
-            if each.lowest < each.before and each.workload in self.protected
-        ]
-        damage, slow = DrainDamage(simulated, run), list[str]()
-        if simulated.maintenance.timing != plan.timing:
-            what += ", if pods stop well within their grace periods"
-        elif run.seconds <= _LONG_SECONDS or (
-            slow := [*damage.long_grace_period(run.seconds // 2)]
-        ):
-            what += f" in {format_duration(run.seconds)}"
-        result = ", ".join([what, *lowest[:2]])
-        without = DrainDamage(self.stuck, self._without_edits)
-        options = [edit for edit in trial.edits if isinstance(edit, AddDrainOptions)]
-        told = [key for edit in options for key in edit.with_data]
-        # In a long fix, that evicted pods are missing for a moment goes without saying.
-        usual = self._with_options if options and trial.edits[1:] else None
-        return Fix(
-            trial.edits,
-            result,
-            harm=reason,
-            warning=warning,
-            steps=() if reason else trial.steps,
-            effects=(f"Then {what}.", *slow, *rival_sentences(trial.edits, simulated.world)),
-            prices=damage.price(without, usual, told),
+        is_hoped = simulated.maintenance.timing != self.stuck.maintenance.timing
+        is_short = run.seconds <= _LONG_SECONDS
+        slow = (
+            () if is_short or is_hoped else (*long_grace_period(simulated, run, run.seconds // 2),)
         )
+        end = end_of(simulated, run)
+        end = end if slow or (is_short and not is_hoped) else replace(end, seconds=None)
+        live, before = self.stuck.blocked[0].pod, self.stuck.world.initial
+        outcome = outcome_of(simulated, end, live, before, trial.edits)
+        hopes = ("pods stop well within their grace periods",) if is_hoped else ()
+        fix = Fix(trial.edits, harm=reason, warning=warning, notes=slow)
+        fix = fix.with_outcome(replace(outcome, assumptions=hopes))
+        return fix if reason else replace(fix, steps=trial.steps)
 
     def _harm(
         self, trial: DrainTrial, simulated: SimulatedMaintenance, run: DrainRun
@@ -270,7 +257,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
 
         def harm_to(workloads: Iterable[WorkloadReadiness], subject: str = "") -> str:
             return drain_harm(
-                self._without_edits.workloads,
+                self.without_edits.workloads,
                 workloads,
                 protected=self.protected,
                 adds_force=after.force and not before.force,
@@ -301,11 +288,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
         return harm_to([*judged, *bare]) or harm(trial.edits, pod, cluster), ""
 
     @cached_property
-    def _with_options(self) -> DrainRun:
-        return describe(with_needed_options(self.stuck))
-
-    @cached_property
-    def _without_edits(self) -> DrainRun:
+    def without_edits(self) -> DrainRun:
         return describe(self.stuck)
 
 

@@ -11,14 +11,14 @@ from kschedx.api.record import replace
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.ownership import Owner, rollable_owner
 from kschedx.fixes.advice import advise
-from kschedx.fixes.edits.edit import Edits
+from kschedx.fixes.edits.edit import Edits, apply_to_workload
 from kschedx.fixes.edits.placement import HonorTaints, is_hard
 from kschedx.fixes.fix import Fix, Fixes, steps
-from kschedx.scenarios.drain.damage import DrainDamage
+from kschedx.scenarios.drain.damage import end_of, outcome_of
 from kschedx.scenarios.drain.description import describe
 from kschedx.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance
-from kschedx.scenarios.drain.report import DrainOutcome, DrainRun
-from kschedx.scenarios.more_room import Ending, MoreRoom, rival_sentences
+from kschedx.scenarios.drain.report import DrainRun
+from kschedx.scenarios.more_room import Ending, MoreRoom
 from kschedx.scenarios.story import evidence_of
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
@@ -59,60 +59,30 @@ def lost_pod_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix,
     ]
     if not evicted:
         return ()
-    pod, cluster = evicted[0].pod, simulated.world.initial.cluster
-    fixes, room = [], room_for_drain(simulated, simulated.maintenance)
-    searches = (
-        _spread_edits(simulated, evicted[0]),
-        _with_plan(room.find_moves(at_any_price=False), simulated),
-        _with_plan(room.find(), simulated),
-    )
-    for candidates in searches:
-        for edits, plan in candidates:
-            after = plan.simulate(simulated.choices.repeat())
-            result = describe(after)
-            if result.outcome is DrainOutcome.COMPLETES and not any(
-                each.pending or each.kind != "Pod" for each in result.losing
-            ):
-                fixes.append(
-                    Fix(
-                        edits,
-                        "every evicted pod gets a node",
-                        steps=steps(edits, pod, cluster),
-                        effects=(
-                            "Then every evicted pod fits.",
-                            *rival_sentences(edits, after.world),
-                        ),
-                        prices=DrainDamage(after, result).price(beyond=DrainDamage(simulated, run)),
-                    )
-                )
-                break
-    return advise(Fixes(tuple(fixes)), pod, cluster, namespace="").items
+    live, before, plan = evicted[0], simulated.world.initial, simulated.maintenance
+    fixes, room = [], room_for_drain(simulated, plan)
+    for edits in filter(
+        None, (_spread_edits(live), room.find_moves(at_any_price=False), room.find())
+    ):
+        changed = with_node_edits(plan, edits)
+        if isinstance(edits[0], HonorTaints) and (item := rollable_owner(live.pod, plan.snapshot)):
+            changed = replace(plan, first=(apply_to_workload(edits, item),))
+        after = changed.simulate(simulated.choices.repeat())
+        end = end_of(after, result := describe(after))
+        if end.completes and not any(each.pending or each.kind != "Pod" for each in result.losing):
+            made = steps(edits, live.pod, before.cluster)
+            fix = Fix(edits, "every evicted pod gets a node", steps=made)
+            fixes.append(fix.with_outcome(outcome_of(after, end, live, before, edits)))
+    baseline = outcome_of(simulated, end_of(simulated, run), live, before)
+    found = Fixes(tuple(fixes))
+    return advise(found, live.pod, before.cluster, namespace="", baseline=baseline).items
 
 
-def _spread_edits(
-    simulated: SimulatedMaintenance, live: LivePod
-) -> Iterator[tuple[Edits, Maintenance]]:
-    """Yield edits that set `nodeTaintsPolicy: Honor` in the workload of the pod `live`.
-
-    Its topology spread constraints then ignore cordoned nodes.
-    """
-    plan = simulated.maintenance
-    item = rollable_owner(live.pod, plan.snapshot)
-    if item is None:
-        return
-    rules = item.template.spec.topology_spread_constraints
-    keys = [r.topology_key for r in rules if is_hard(r) and r.node_taints_policy != "Honor"]
-    if edits := tuple(map(HonorTaints, dict.fromkeys(keys))):
-        for edit in edits:
-            item = edit.apply_to_workload(item)
-        yield edits, replace(plan, first=(item,))
-
-
-def _with_plan(
-    edits: Edits, simulated: SimulatedMaintenance
-) -> Iterator[tuple[Edits, Maintenance]]:
-    if edits:
-        yield edits, with_node_edits(simulated.maintenance, edits)
+def _spread_edits(live: LivePod) -> Edits:
+    """Return the edits with which the pod's topology spread constraints ignore cordoned nodes."""
+    rules = live.pod.spec.topology_spread_constraints
+    keys = (r.topology_key for r in rules if is_hard(r) and r.node_taints_policy != "Honor")
+    return tuple(map(HonorTaints, dict.fromkeys(keys)))
 
 
 def room_for_drain(

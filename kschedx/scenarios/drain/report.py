@@ -1,5 +1,6 @@
 """The result types that appear in the report of a simulated drain or node upgrade."""
 
+from collections.abc import Collection
 from enum import StrEnum
 
 from kschedx.api.published import Hidden, published
@@ -7,6 +8,7 @@ from kschedx.api.record import Record
 from kschedx.api.words import agree, join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.readiness import WorkloadReadiness
+from kschedx.simulate.outcome import Outcome
 
 
 class DrainOutcome(StrEnum):
@@ -146,6 +148,12 @@ class DrainRun(Record):
     not_checked: tuple[str, ...] = ()
     lost_claims: tuple[str, ...] = ()
     """Claims whose data is on the own disks of nodes that the upgrade replaces."""
+    workload_outcomes: tuple[Outcome, ...] = ()
+    """The outcome of each of the `workloads`, in the same order."""
+
+    def outcomes_of(self, workloads: Collection[WorkloadReadiness]) -> list[Outcome]:
+        names = {each.workload for each in workloads}
+        return [each for each in self.workload_outcomes if str(each.workload) in names]
 
     @property
     def losing(self) -> tuple[WorkloadReadiness, ...]:

@@ -13,9 +13,11 @@ from kschedx.cluster.clock import format_duration
 from kschedx.cluster.ownership import KRUISE_DAEMON_SET, is_one_per_node
 from kschedx.cluster.placement import ZONE, tolerated
 from kschedx.cluster.readiness import WorkloadReadiness
+from kschedx.fixes.edits.edit import Wording
+from kschedx.fixes.promises import describe_loss, lost_data
 from kschedx.scenarios import story
 from kschedx.scenarios.drain.blocked_story import blocked_story, staying_pods
-from kschedx.scenarios.drain.damage import DrainDamage, describe_loss
+from kschedx.scenarios.drain.damage import end_of, long_grace_period
 from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
 from kschedx.scenarios.drain.local_data import zonal_pods
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
@@ -48,7 +50,6 @@ class DrainTeller:
         self._what = "drain" if self._plan.replacement is None else "upgrade"
         self._blocked = simulated.blocked
         self._operators = simulated.operators
-        self._damage = DrainDamage(simulated, run)
 
     def story(self, outcome: DrainOutcome, blocking: Iterable[str] = ()) -> Story:
         """Return the drain's summary: its cause, a few sentences and warnings.
@@ -139,7 +140,7 @@ class DrainTeller:
         spared = self._spared()
         upgrade = self._plan.replacement is not None  # its nodes are back by the end
         if losing := [each for each in run.losing if upgrade or each.workload not in spared]:
-            return Story(describe_loss(losing), (*self._why_lost(losing), delay))
+            return Story(describe_loss(run.outcomes_of(losing)), (*self._why_lost(losing), delay))
         if run.losing:
             owners = few_names(sorted({spared[each.workload] for each in run.losing}))
             count = sum(each.before - each.after for each in run.losing)
@@ -218,7 +219,7 @@ class DrainTeller:
         losing, harms = self._run.losing, list(self._side_effects())
         if losing:
             fewer = f"{format_count(len(losing), 'workload')} would lose Ready pods"
-            harms = [describe_loss(losing), fewer]
+            harms = [describe_loss(self._run.outcomes_of(losing)), fewer]
         if self._run.lost_claims:
             harms.insert(0, "local data would be lost")
         both = (f"{harm}, and {by_force}" for harm in harms if losing or not unsure)
@@ -287,7 +288,9 @@ class DrainTeller:
             blocking = {str(world.store.workload_of(each.pod)) for each in self._blocked}
             yield from self._why_lost([w for w in run.losing if w.workload not in blocking])
         yield from story.preemption_warnings(self._simulated.own_events, world)
-        yield from self._damage.lost_data()
+        yield from lost_data(
+            end_of(self._simulated, run), Wording(Pod(), world.initial.cluster, "")
+        )
         if world.server.minor < 34 and any(each.kind == KRUISE_DAEMON_SET for each in run.unknown):
             yield (
                 "A kubectl older than 1.34 may refuse to evict the pods of "
@@ -299,7 +302,7 @@ class DrainTeller:
             yield from self._ailing()
             yield from self._unprotected()
             yield from self._surge_zones()
-            yield from self._damage.long_grace_period()
+            yield from long_grace_period(self._simulated, run)
         told = any(each.why is BlockReason.COMES_BACK for each in self._blocked)
         if not told and (returning := self._returning_pods()):
             verb = agree(

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.quantity import CPU, MEMORY, show
+from kschedx.api.record import replace
 from kschedx.api.words import format_count, join_names
 from kschedx.cluster.accounting import Amounts
 from kschedx.cluster.clock import Seconds, format_roughly, format_time
@@ -22,8 +23,11 @@ from kschedx.scenarios.rollout.report import (
 )
 from kschedx.scenarios.story import broken_budgets, victims_of
 from kschedx.simulate.autoscaler import why_no_node
+from kschedx.simulate.end_state import EndState
 from kschedx.simulate.events import SimulationEvent
+from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.outcome import Outcome, Stop, StopCode
 from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.simulate.scheduling import format_rejection, why_pending
 
@@ -65,6 +69,19 @@ def outcome_of(rollout: SimulatedRollout) -> RolloutOutcome:
     if rollout.complete:
         return RolloutOutcome.COMPLETES
     return RolloutOutcome.HELD if rollout.held_by else RolloutOutcome.DEADLOCK
+
+
+def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome:
+    """Return how far the workload gets. `before` is the cluster without the tested edits."""
+    outcome = EndState(rollout.world, rollout.owner, before, rollout.anyway).outcome()
+    stop = Stop(StopCode.HELD, reason=rollout.held_by) if rollout.held_by else outcome.stop
+    return replace(
+        outcome,
+        ready=rollout.updated,
+        stop=None if rollout.complete else stop or Stop(StopCode.STALLED),
+        displaced=displaced_pods(rollout),
+        not_checked=outcome.not_checked or min(rollout.world.not_checked.values(), default=""),
+    )
 
 
 def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
@@ -113,10 +130,12 @@ class _Description:
         notes = [self._deadline_note()]
         if stuck:
             notes.append(why_no_node(self.world, rollout.not_ready))
+        end = workload_outcome(rollout, self.world.initial)
+        ready = end.ready_before, end.lowest_ready, end.ready_after
         return RolloutRun(
             outcome=outcome,
-            wanted=rollout.wanted,
-            updated=rollout.updated,
+            wanted=end.wanted,
+            updated=end.ready,
             old=len(rollout.old),
             seconds=max((event.at for event in timed), default=0),
             stuck=tuple(live.key for live in rollout.not_ready),
@@ -125,10 +144,11 @@ class _Description:
             waits=tuple(self._waits()) if stuck else (),
             evicted=victims_of(rollout.own_events),
             broken_budgets=broken_budgets(rollout.own_events),
-            displaced=displaced_pods(rollout),
+            displaced=end.displaced,
             timeline=tuple(self._timeline()),
             remaining={live.key: live.node for live in rollout.old},
-            ready=self._readiness(),
+            ready=WorkloadReadiness(str(self.owner), *ready),
+            workload_outcome=end,
             unchanged=rollout.controller.unchanged_pods(),
             strategy_step=rollout.controller.strategy_step(),
             refusals=tuple(rollout.refusals) if stuck else (),
@@ -143,20 +163,6 @@ class _Description:
 
     def _name(self, key: str) -> str:
         return relative_name(key, self.owner.namespace)
-
-    def _readiness(self) -> WorkloadReadiness:
-        first = self.world.initial.store.pods_of_workload(self.owner)
-        ready = {(live.key, live.uid) for live in first if live.ready and live.active}
-        before = lowest = len(ready)
-        for event in filter(self._is_own, self.events):
-            if event.code == "ready":
-                ready.add((event.pod.key, event.pod.uid))
-            elif event.code in ("deleted", "gone", "refused") or (
-                event.code == "updated-in-place" and not event.pod.ready
-            ):
-                ready.discard((event.pod.key, event.pod.uid))
-                lowest = min(lowest, len(ready))
-        return WorkloadReadiness(str(self.owner), before, lowest, len(ready))
 
     # Other pods
 

@@ -11,7 +11,8 @@ from kschedx.api.pod import Pod, PodSchedulingGate
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.api.words import few_names, join_names
+from kschedx.api.work import Allowance, SearchKind
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.home import Home
@@ -21,10 +22,12 @@ from kschedx.cluster.views import ClusterView
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import Stage
 from kschedx.fixes.advice import advise
+from kschedx.fixes.amounts import fitted
 from kschedx.fixes.candidates import MAX_USER_PRIORITY
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods
 from kschedx.fixes.edits.edit import Approach, Edits
+from kschedx.fixes.edits.moves import moved_pods
 from kschedx.fixes.edits.placement import CountOwnRevision, HonorTaints, KeepOnOneNode, is_hard
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
 from kschedx.fixes.edits.resources import LowerRequest
@@ -36,12 +39,12 @@ from kschedx.fixes.edits.workloads import (
     SetPartition,
     SetStrategy,
 )
-from kschedx.fixes.fix import Effect, Fix, Fixes, for_manifests, steps
-from kschedx.fixes.harm import rollout_harm
+from kschedx.fixes.fix import Fix, Fixes, for_manifests, steps
+from kschedx.fixes.harm import harm, rollout_harm
 from kschedx.fixes.new_nodes import models, node_like
-from kschedx.fixes.prices import Dip
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
-from kschedx.scenarios.more_room import Ending, MoreRoom, rival_sentences
+from kschedx.scenarios.more_room import Ending, MoreRoom
+from kschedx.scenarios.rollout.description import workload_outcome
 from kschedx.scenarios.rollout.report import (
     FailedEdits,
     RolloutOutcome,
@@ -52,8 +55,12 @@ from kschedx.scenarios.rollout.stuck_rollout import (
     fixes_of_pending_pod,
     steps_for_stuck_pod,
 )
-from kschedx.scenarios.story import budget_warning, cause_of, evidence_of, victims_of
+from kschedx.scenarios.story import cause_of, evidence_of
 from kschedx.simulate.controllers.kinds import controller_of
+from kschedx.simulate.course import next_rollout
+from kschedx.simulate.end_state import with_moves
+from kschedx.simulate.outcome import Outcome
+from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import key_of
 
@@ -90,7 +97,7 @@ def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
     """Search for fixes that let the rollout complete. Each fix is simulated."""
     problem = RolloutFixProblem(stuck)
     fixes = search(problem, SearchLimits(max_per_kind=1))
-    found = problem.with_runs(advise(fixes, stuck.pod, stuck.cluster, new=True))
+    found = problem.with_runs(problem.advise(fixes, stuck.pod, stuck.cluster))
     manual = map(Fix.of_manual_step, () if found.items else steps_for_stuck_pod(stuck))
     return replace(found, items=(*found.items, *manual))
 
@@ -103,11 +110,12 @@ class RolloutFixProblem(FixProblem[Trial]):
 
     def __init__(self, stuck: StuckRollout) -> None:
         self.stuck = stuck
-        self.simulate = cache(stuck.replay)
+        self.simulate = cache(lambda edits: stuck.replay(edits) if edits else stuck)
+        self.outcome = cache(self._outcome)
+        self.advise = partial(advise, new=True, baseline=self.outcome(()))
         self._of_pod: dict[Edits, Fix] = {}
         """The fixes of the Pending pod that were tried. Their edits are known to be harmless."""
-        self.runs: dict[Edits, RolloutRun] = {}
-        """The simulated rollout for each set of edits that works and does no harm."""
+        self._has_fix = self._has_fix_without_eviction = False
         self._obstacles: dict[frozenset[Stage], Evidence] = {}
         """A pod for each kind of cause that the rollout meets, as nodes are added for it."""
         self.failed: dict[tuple[str, ...], FailedEdits] = {}
@@ -135,8 +143,7 @@ class RolloutFixProblem(FixProblem[Trial]):
 
     def rank(self, fix: Fix) -> tuple[int, ...]:
         """Put fixes last that stop halfway, and before them those that cost others or the pod."""
-        pods = self.stuck.cluster.snapshot.all(Pod)
-        evicts = any(key in pods and pods[key].spec.node_name for key in fix.evicts)
+        evicts = fix.outcome is not None and any(each.nodes for each in fix.outcome.preempted)
         alike = (each for each in self._of_pod.values() if each.codes == fix.codes)
         gives_up = any(each.approach is Approach.GIVE_UP for each in alike)
         return not fix.complete, evicts or ScaleDown.code in fix.codes, gives_up
@@ -148,81 +155,57 @@ class RolloutFixProblem(FixProblem[Trial]):
         return map(Trial, self._candidates())
 
     def replay(self, trial: Trial) -> Fix | Trial | None:
-        stuck, edits = self.stuck, trial.edits
-        run = self.simulate(edits).run
-        if run.outcome.stops:
-            failure = Fix(edits)
+        edits = fitted(trial.edits, partial(self._is_as_good, trial.edits), self.stuck.run.wanted)
+        if not edits:
+            failure, run = Fix(trial.edits), self.simulate(trial.edits).run
             self.failed[failure.codes] = FailedEdits(failure.codes, failure.message, run.ending)
-            return self._hold_more_pods(trial, run) or self._lower_further(trial)
-        if fewer := next((e for e in _one_step_less(edits) if self._is_as_good(run, e)), None):
+            return self._hold_more_pods(trial, run)
+        if fewer := next(filter(partial(self._is_as_good, edits), _one_pod_less(edits)), None):
             return Trial(fewer)
-        complete = run.outcome is RolloutOutcome.COMPLETES
-        result = "the rollout completes" if complete else f"the rollout is held: {run.reason}"
-        # Nobody could look up the invented names of pods that only the simulation creates.
-        existing = stuck.cluster.snapshot.all(Pod)
-        evicted = tuple(key for key in run.evicted if key in existing) or run.evicted
-        if run.evicted:
-            later = ["pods created later"] if len(evicted) < len(run.evicted) else []
-            result += f", evicting {join_names([*evicted, *later])}"
-        pods = [existing[key] for key in evicted if key in existing]
-        if lost := [pod.key for pod in pods if pod.metadata.controller is None]:
-            result += f"; nothing recreates {join_names(lost)}"
-        anyway = victims_of(stuck.worst.events)
-        displaced = len(run.displaced) - len(stuck.run.displaced)
-        of_pod = self._of_pod.get(edits)
-        harm_in = partial(
-            rollout_harm,
-            () if of_pod else edits,
-            stuck.pod,
-            stuck.cluster,
-            evicted=pods,
-            evicted_anyway=anyway,
-            displaced=displaced,
-            keeps_old_pods=stuck.item.needs_spare_capacity,
-        )
-        judged = Fix(edits, result, evicts=evicted).with_harm(harm_in, stuck.pod.namespace)
-        if judged.harm:
-            return judged
-        self.runs[edits] = run
-        effects = () if complete else (Effect(f"the rollout is then held: {run.reason}"),)
-        return Fix(
-            edits,
-            result,
-            evicts=evicted,
-            complete=complete,
-            effects=effects,
-            dips=self._dips(run),
-            prices=(
-                *(of_pod.prices if of_pod else ()),
-                *self._reach(edits),
-                *rival_sentences(
-                    edits, self.simulate(edits).worst.world, told=len(stuck.run.thieves)
-                ),
-                *self._prices(run),
-                *self._hopes(),
-            ),
-        )
+        if of_pod := self._of_pod.get(trial.edits):
+            self._of_pod[edits] = of_pod
+        fix = self.tested(edits)
+        self._has_fix |= not fix.harm
+        self._has_fix_without_eviction |= not (fix.harm or fix.evicts)
+        return fix
 
-    def _is_as_good(self, run: RolloutRun, edits: Edits) -> bool:
-        """Return whether other edits get the rollout as far as `run`, at no higher price."""
-        other = self.simulate(edits).run
-        return (
-            other.outcome is run.outcome
-            and len(other.evicted) <= len(run.evicted)
-            and len(other.displaced) <= len(run.displaced)
-        )
+    def _is_as_good(self, first: Edits, edits: Edits) -> bool:
+        """Return whether the edits let the rollout go on, as far and as cheaply as the `first`."""
+        run, other = self.simulate(edits).run, self.simulate(first).run
+        if run.outcome.stops or other.outcome.stops or edits == first:
+            return not run.outcome.stops
+        is_matched = self.outcome(first).is_matched_by(self.outcome(edits))
+        return is_matched and run.outcome is other.outcome
 
-    def _dips(self, run: RolloutRun) -> tuple[Dip, ...]:
-        """Return how far the number of Ready pods drops in `run`, a rollout with a fix applied.
+    def _outcome(self, edits: Edits) -> Outcome:
+        before, after = self.stuck.worst.world.initial, self.simulate(edits).worst
+        names = [live.pod.name for live in before.unready.of(after.owner)]
+        hopes = (f"the new pods become Ready, unlike {few_names(names)}",) if names else ()
+        # The answer states the controller's assumptions once, for all fixes.
+        outcome = replace(workload_outcome(after, before), assumptions=hopes)
+        outcome = replace(outcome, replaces_pods=outcome.replaces_pods or not outcome.waiting)
+        return with_moves(outcome, moved_pods(edits), before)
 
-        The result is empty unless the number drops lower than it does without the fix.
-        """
-        ready, without = run.ready, self.stuck.run.ready
-        if ready is None or without is None or ready.lowest >= min(without.lowest, run.wanted):
-            return ()
-        item = self.stuck.item
-        has_more = not ready.lowest and item.desired_pods > ready.before
-        return (Dip(item.name, ready.before, ready.lowest, has_more),)
+    def tested(self, edits: Edits) -> Fix:
+        """Return the edits as a fix, with its outcome and its harm."""
+        stuck, outcome, of_pod = self.stuck, self.outcome(edits), self._of_pod.get(edits)
+        notes = (*(of_pod.notes if of_pod else ()), *self._reach(edits))
+        fix = replace(Fix(edits, notes=notes).with_outcome(outcome), complete=not outcome.stop)
+
+        def harm_in(namespace: str) -> str:
+            evictions = rollout_harm(edits, outcome, self.outcome(()), stuck.item, namespace)
+            return evictions or harm(() if of_pod else edits, stuck.pod, stuck.cluster, namespace)
+
+        return fix.with_harm(harm_in, stuck.pod.namespace)
+
+    def with_next_rollout(self, fix: Fix) -> Fix:
+        """Add what stops a later restart. This uses up the fix's simulation, so call it last."""
+        after = self.simulate(fix.edits)
+        if fix.outcome and after.run.outcome is RolloutOutcome.COMPLETES:
+            with Allowance(SearchKind.ROLLOUT_OF_FIX):
+                stop = next_rollout(Simulation(after.worst.world), after.worst.item)
+                return replace(fix, outcome=replace(fix.outcome, next_rollout=stop))
+        return fix
 
     def _reach(self, edits: Edits) -> Iterator[str]:
         """Yield a reminder if the edits change several sets of pods, such as a Kafka's pools."""
@@ -231,30 +214,15 @@ class RolloutFixProblem(FixProblem[Trial]):
             whole = len(names) == len(item.members) and f"{item.kind} {item.name}"
             yield f"Do this for all pods of {whole or join_names(names)}."
 
-    def _prices(self, run: RolloutRun) -> Iterator[str]:
-        namespace = self.stuck.item.namespace
-        yield from budget_warning(run.broken_budgets, namespace)
-        if run.displaced and not set(run.displaced) <= set(self.stuck.run.displaced):
-            count = len(run.displaced)
-            yield (
-                f"In the end, {format_count(count, 'other pod')} "
-                f"{agree(count, 'is', 'are')} Pending."
-            )
-
-    def _hopes(self) -> Iterator[str]:
-        """Yield a reminder if a fix works only if pods recover that are not Ready now."""
-        world = self.stuck.worst.world
-        if names := [live.pod.name for live in world.initial.unready.of(self.stuck.worst.owner)]:
-            yield f"This assumes that the new pods become Ready, unlike {few_names(names)}."
-
     def describe(self, fix: Fix) -> Fix:
+        fix = self.with_next_rollout(fix)
         cluster, item = self.stuck.cluster, self.stuck.worst.item
         pod, *others = self.stuck.changed_sets(fix.edits).values() or [
             self.stuck.pod_for(fix.edits)
         ]
         corrects = fix.edits in self._of_pod or isinstance(fix.edits[0], LowerRequest)
         planned = corrects and bool(item.named_pods) and self.stuck.changes_workload
-        tell = partial(advise, new=True, several_sets=bool(others), planned=planned)
+        tell = partial(self.advise, several_sets=bool(others), planned=planned)
         stored = cluster.snapshot.get(type(item), key_of(item))
         if not corrects or stored is None or stored.templates == item.templates:
             fix = replace(fix, steps=steps(fix.edits, pod, cluster))
@@ -283,17 +251,17 @@ class RolloutFixProblem(FixProblem[Trial]):
         yield from self._placement_edits()
         yield from self._hold_edits()
         yield from self._priority_edits()
-        is_needed = all(run.evicted for run in self.runs.values())
+        is_needed = not self._has_fix_without_eviction
         yield from filter(None, [self._more_room.find_moves(at_any_price=False)])
         if is_needed:
             yield from self._pod_edits(only_corrections=False)
         yield from self._partition_edits()
         if not self.stuck.item.one_per_node:
             yield from filter(None, [self._more_room.find()])
-        if not self.runs:
+        if not self._has_fix:
             yield from filter(None, [self._more_room.find_moves(at_any_price=True)])
         # In a large cluster, some stranger could always be scaled down.
-        if not (self.runs and Home(self.stuck.pod, self.stuck.cluster).speaks_of_pools):
+        if not (self._has_fix and Home(self.stuck.pod, self.stuck.cluster).speaks_of_pools):
             yield from self._scale_down_edits()
 
     def _stuck_pod_edits(self) -> Iterator[Edits]:
@@ -323,17 +291,6 @@ class RolloutFixProblem(FixProblem[Trial]):
         for fix in fixes_of_pending_pod(self.stuck, only_corrections=only_corrections):
             self._of_pod[fix.edits] = fix
             yield fix.edits
-
-    def _lower_further(self, trial: Trial) -> Trial | None:
-        """Lower a request again, if it was enough for one pod, but is not for a later one."""
-        first, *others = trial.edits
-        if others or not isinstance(first, LowerRequest) or trial.depth + 1 == _MAX_EXTENSIONS:
-            return None
-        for fix in fixes_of_pending_pod(self.simulate(trial.edits), only_corrections=False):
-            match fix.edits:
-                case (LowerRequest(first.container, first.resource) as then,):
-                    return Trial((replace(first, after=then.after, as_in="", corrects_unit=False),))
-        return None
 
     def _same_node_edits(self) -> Iterator[Edits]:
         """Yield edits that keep all of the workload's pods on the same node.
@@ -475,7 +432,7 @@ class RolloutFixProblem(FixProblem[Trial]):
                 sets += combinations(by_size[-2 * _MAX_PODS_SCALED_DOWN :], count)
         for edits in sorted(filter(frees_enough, sets), key=size)[:_MAX_SCALE_DOWN_REPLAYS]:
             yield edits
-            if edits in self.runs:
+            if not (self.simulate(edits).run.outcome.stops or self.tested(edits).harm):
                 return
 
     def _possible_scale_downs(self) -> Iterator[ScaleDown]:
@@ -513,7 +470,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         stuck = self.stuck
 
         def simulate(edits: Edits) -> Ending:
-            after = self.simulate(edits) if edits else stuck
+            after = self.simulate(edits)
             thieves = (after.worst.world.store.pods.get(each.pod) for each in after.run.thieves)
             thief = next((live.pod for live in thieves if live is not None), None)
             return Ending(not after.run.outcome.stops, partial(self._pending_pod, after), thief)
@@ -535,10 +492,8 @@ class RolloutFixProblem(FixProblem[Trial]):
         return evidence
 
 
-def _one_step_less(edits: Edits) -> Iterator[Edits]:
-    """Yield the edits without one of them, or with one pod fewer held."""
-    for edit in edits if edits[1:] else ():
-        yield tuple(other for other in edits if other is not edit)
+def _one_pod_less(edits: Edits) -> Iterator[Edits]:
+    """Yield the edits with one pod fewer held."""
     if isinstance(hold := edits[0], HoldPods) and hold.pods[1:]:
         for pod in hold.pods:
             yield (replace(hold, pods=tuple(other for other in hold.pods if other != pod)),)

@@ -12,6 +12,7 @@ from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.simulate.controllers.facts import StrategyStep
+from kschedx.simulate.outcome import Outcome
 
 
 class RolloutOutcome(StrEnum):
@@ -159,6 +160,8 @@ class RolloutRun(Record):
     """
     strategy_step: StrategyStep | None = None
     """The step that an Argo Rollout has reached, and its peak need; null for other kinds."""
+    workload_outcome: Outcome | None = None
+    """How far the workload gets, in the form that the outcome of every fix has."""
     refusals: Hidden[tuple[CreationRefusal, ...]] = ()
     """The reasons why the API server refuses the next pod or ReplicaSet of a stuck rollout."""
 

@@ -17,7 +17,7 @@ from kschedx.cluster.revisions import previous_revision, revision_number, templa
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability
 from kschedx.fixes.commands import kschedx
-from kschedx.fixes.edits.edit import Edit, Edits, PodEdit
+from kschedx.fixes.edits.edit import Edit, Edits, PodEdit, apply_all, apply_to_workload
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.priority import RaisePriority
@@ -100,22 +100,17 @@ class StuckRollout(Record, dict=True):
     def belongs_to_workload(self, owner: Owner | None) -> bool:
         return owner in self.worst.world.store.with_replica_sets(self.worst.owner)
 
-    def replay(
-        self, edits: Sequence[Edit] = (), policy: SchedulingPolicy | None = None
-    ) -> StuckRollout:
+    def replay(self, edits: Edits = (), policy: SchedulingPolicy | None = None) -> StuckRollout:
         """Simulate the rollout again with these edits or this policy. It may then complete.
 
         Two orders of events are tried: the one in which the rollout got stuck, and the least
         favourable one. If the rollout gets stuck in either, that result is returned.
         """
-        rollout, cluster, choices = self.worst.rollout, self.cluster, self.worst.choices
-        for edit in edits:
-            _, cluster = edit.apply(self.pod, cluster)
-            rollout = replace(
-                rollout, steps=[edit.apply_to_workload(step) for step in rollout.steps]
-            )
-            if isinstance(edit, HoldNewPods):
-                rollout = replace(rollout, arrivals={})
+        rollout, choices = self.worst.rollout, self.worst.choices
+        _, cluster = apply_all(edits, self.pod, self.cluster)
+        rollout = replace(rollout, steps=[apply_to_workload(edits, step) for step in rollout.steps])
+        if HoldNewPods in map(type, edits):
+            rollout = replace(rollout, arrivals={})
         rollout = replace(rollout, snapshot=cluster.snapshot, policy=policy or rollout.policy)
         again = StuckRollout(rollout.simulate(choices.repeat()))
         if again.run.outcome.stops or choices.least_favourable:

@@ -1,0 +1,41 @@
+"""The outcomes of fixes for the new pods of `check`."""
+
+from kschedx.api.pod import Pod
+from kschedx.api.record import replace
+from kschedx.fixes.edits.edit import Edits, PodEdit
+from kschedx.fixes.outcomes import Outcomes
+from kschedx.gate.applied import Applied
+from kschedx.simulate.course import Course
+from kschedx.snapshot.kinds import BY_TYPE
+from kschedx.snapshot.snapshot import Snapshot, key_of
+
+
+class AppliedOutcomes(Outcomes):
+    """Simulates fixes in the cluster with the manifests applied.
+
+    A template is corrected before it is applied, so its pods never exist with the fault.
+    """
+
+    def __init__(self, applied: Applied) -> None:
+        plane = applied.control_plane
+        super().__init__(plane, plane.initial_state(applied.after).cluster)
+        self._first = applied.world.initial
+
+    def _course(self, edits: Edits, pod: Pod) -> Course:
+        course = super()._course(edits, pod)
+        if course.item is None or not any(isinstance(edit, PodEdit) for edit in edits):
+            return course
+        before = self.control_plane.initial_state(self._not_applied(course, course.before.snapshot))
+        return replace(course, before=before, snapshot=self._not_applied(course, course.snapshot))
+
+    def _not_applied(self, course: Course, snapshot: Snapshot) -> Snapshot:
+        """Return a snapshot in which the workload, its revisions and its pods are as at first."""
+        store = course.before.store
+        pods = (live.pod for live in store.pods_of_workload(course.owner))
+        family = (store.workloads[owner] for owner in store.with_replica_sets(course.owner))
+        objects = {kind: dict(items) for kind, items in snapshot.objects.items()}
+        for item in (*pods, *(each for each in family if type(each) in BY_TYPE)):
+            objects[type(item)].pop(key := key_of(item), None)
+            if (first := self._first.snapshot.get(type(item), key)) is not None:
+                objects[type(item)][key] = first
+        return replace(snapshot, objects=objects)
