@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import islice
 from typing import Final
 
 from kschedx.answers.unknown_fields import may_offer
@@ -36,6 +37,7 @@ from kschedx.fixes.edits.nodes import RemoveTaint
 from kschedx.fixes.edits.placement import AddToleration, KeepOnOneNode, RunBeside
 from kschedx.fixes.edits.workloads import ReduceReplicas
 from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.fixes.node_pools import is_up_to
 from kschedx.fixes.operator_jobs import RecreateJob
 from kschedx.fixes.order import ROLLBACK_PLACE, in_order
 from kschedx.fixes.outcomes import Outcomes
@@ -180,9 +182,14 @@ class PodFixSearch(Record, dict=True):
     def _mismatch_steps(self) -> Iterator[ManualStep]:
         """Yield advice to add a matching node group, if the autoscaler reports that it has none."""
         scale_up, step = self.evidence.scale_up, partial(ManualStep, targeted=True)
-        if scale_up is None or scale_up.event is None:
+        if scale_up is None:
             return
-        if taint := scale_up.event.taint:
+        if scale_up.event is None:
+            has_fix = any(found.items for found in self.evidence.pool_fixes.values())
+            new = tuple(map(AddNode.of, islice(self.evidence.cluster.nodes.values(), 1)))
+            if not has_fix and scale_up.pool_advice and self.diagnosis.allows(new):
+                yield ManualStep(scale_up.pool_advice, approach=Approach.ADD_CAPACITY)
+        elif taint := scale_up.event.taint:
             which = taint if scale_up.event.names_taint else f"the {scale_up.groups}'s taint"
             action = f"Add a toleration for {which}, if the pod may use such nodes"
             other = (
@@ -256,6 +263,8 @@ class PodFixSearch(Record, dict=True):
         by_hand = not (autoscaled or self._only_machine_is_unavailable)
         if not by_hand and any(isinstance(edit, AddNode) for edit in edits):
             return False
+        if any(map(self._is_up_to_autoscaler, edits)):
+            return False
         if any(self._bypasses_agent(edit) or not may_offer(edit, self.evidence) for edit in edits):
             return False
         pod, differences = self.evidence.pod, self.evidence.template_differences
@@ -266,6 +275,12 @@ class PodFixSearch(Record, dict=True):
         if any(differences.touched_by(pod, after) for after in changed):
             return False
         return self.diagnosis.allows(edits)
+
+    def _is_up_to_autoscaler(self, edit: Edit) -> bool:
+        search, scale_up = self.evidence.pool_search, self.evidence.scale_up
+        if search is None or (scale_up is not None and scale_up.reason):  # no pool would do
+            return False
+        return is_up_to(search.autoscaler, edit, self.evidence.cluster)
 
     def _bypasses_agent(self, edit: Edit) -> bool:
         """Return whether an edit would run the pod on a node that a broken agent has not set up."""

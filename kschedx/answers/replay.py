@@ -17,7 +17,7 @@ from kschedx.api.release import Release
 from kschedx.api.spread import ParallelMap, split_into_parts
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
-from kschedx.autoscalers.factory import AutoscalerFactory, autoscaler_of
+from kschedx.autoscalers.factory import autoscaler_of
 from kschedx.cluster.needs import Need
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.views import ClusterView
@@ -134,10 +134,10 @@ class Replay:
             pod, self.cluster, self.scheduler, helpers, with_nodes=with_nodes, with_drift=with_drift
         )
         found = replace(found, is_featured=True) if with_remedies else found
-        if with_remedies and found.replay_autoscaler and (make := self._make_autoscaler):
+        if with_remedies and found.replay_autoscaler and autoscaler:
             from kschedx.fixes.pools import PoolFixSearch
 
-            search = PoolFixSearch(pod, self.cluster, self.scheduler, make, self.outcomes)
+            search = PoolFixSearch(pod, self.cluster, autoscaler, self.outcomes)
             found = replace(found, pool_search=search)
         return within_known(found) if self.snapshot.unknown else found
 
@@ -151,12 +151,9 @@ class Replay:
         return self._others[pod.key]
 
     @cached_property
-    def _make_autoscaler(self) -> AutoscalerFactory | None:
-        return autoscaler_of(self.snapshot, self.scheduler, self._settings, self._on_progress)
-
-    @cached_property
     def _autoscaler(self) -> Autoscaler | None:
-        return self._make_autoscaler(self.cluster) if self._make_autoscaler else None
+        autoscaler = autoscaler_of(self.snapshot, self.scheduler, self._settings, self._on_progress)
+        return autoscaler(self.cluster) if autoscaler is not None else None
 
     @cached_property
     def outcomes(self) -> Outcomes | None:

@@ -4,7 +4,8 @@ Upstream: sigs.k8s.io/karpenter pkg/apis/v1/{nodepool,nodeclaim}.go (v1.15.0).
 Differences: only the fields that affect whether Karpenter adds a node are included.
 """
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Final, Self
 
 import msgspec
 
@@ -12,6 +13,7 @@ from kschedx.api.meta import Condition, Object, ObjectMeta, Struct
 from kschedx.api.node import Taint
 from kschedx.api.numbers import Int32
 from kschedx.api.quantity import Quantity
+from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelectorRequirement
 
 Amounts = dict[str, Quantity]
@@ -68,6 +70,18 @@ class NodePool(Object, frozen=True, kw_only=True):
     def provider(self) -> str:
         """API group of the pool's node class, which identifies the cloud provider."""
         return self.spec.template.spec.node_class_ref.group
+
+    @property
+    def requirements(self) -> tuple[FlexibleRequirement, ...]:
+        return self.spec.template.spec.requirements
+
+    def with_requirements(self, *requirements: FlexibleRequirement) -> Self:
+        template = self.spec.template
+        template = replace(template, spec=replace(template.spec, requirements=requirements))
+        return replace(self, spec=replace(self.spec, template=template))
+
+    def with_limits(self, limits: Mapping[str, Quantity]) -> Self:
+        return replace(self, spec=replace(self.spec, limits=dict(limits)))
 
 
 class NodeClaimStatus(Struct, frozen=True):

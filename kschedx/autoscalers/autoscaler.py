@@ -9,6 +9,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.autoscalers.scale_up import ScaleUp
+from kschedx.autoscalers.shortfalls import NodePoolShortfall
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.views import ClusterView
 
@@ -55,6 +56,14 @@ class Autoscaler(Protocol):
 
     def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         """Return the nodes that it would add for these pods, for each of its random choices."""
+
+    def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
+        """Yield what each NodePool lacks for the pod and for those that wait with it."""
+        return iter(())
+
+    def manages(self, node: Node) -> bool:
+        """Return whether nobody adds a node like this one by hand, as only the autoscaler can."""
+        return False
 
     def may_add_for(self, pod: Pod) -> bool:
         """Return False only if no node that the autoscaler could add would take the pod.

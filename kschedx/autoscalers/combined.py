@@ -1,11 +1,13 @@
 """The model for a cluster that runs both Karpenter and Cluster Autoscaler."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.autoscalers.scale_up import ScaleUp
+from kschedx.autoscalers.shortfalls import NodePoolShortfall
 from kschedx.cluster.views import ClusterView
 
 
@@ -36,9 +38,10 @@ class TwoAutoscalers:
         other = self._second_model.answer(pod)
         if _closeness(other) > _closeness(answer):
             answer, other = other, answer
-        if answer.adds or not other.headline:
-            return answer
-        return replace(answer, notes=(*answer.notes, other.headline))
+        return answer if answer.adds else replace(answer, other=other)
+
+    def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
+        return self._first.shortfalls(pod)
 
     def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         """Return all nodes that the two autoscalers would add for these pods.
@@ -52,6 +55,9 @@ class TwoAutoscalers:
             return [ordered]
         larger = self._cluster.with_objects([added.node for added in ordered])
         return [[*ordered, *plan] for plan in self._second(larger).plans(left)]
+
+    def manages(self, node: Node) -> bool:
+        return self._first.manages(node) or self._second_model.manages(node)
 
     def may_add_for(self, pod: Pod) -> bool:
         return self._first.may_add_for(pod) or self._second_model.may_add_for(pod)

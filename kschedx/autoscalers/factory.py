@@ -72,20 +72,17 @@ def _karpenter(
 
         return UnreadNodePools
     from kschedx.autoscalers.catalogue import catalogue
+    from kschedx.autoscalers.karpenter.launches import Launches
     from kschedx.autoscalers.karpenter.provisioner import Provisioner
-    from kschedx.autoscalers.karpenter_answer import KarpenterAnswers
+    from kschedx.autoscalers.karpenter_answer import Karpenter, KarpenterAnswers
     from kschedx.snapshot.instance_types import ec2_instance_types
 
-    cached_catalogue = cache(
-        partial(catalogue, snapshot, ec2_instance_types, settings.instance_types)
-    )
+    @cache
+    def karpenter() -> Karpenter:
+        types = catalogue(snapshot, ec2_instance_types, settings.instance_types)
+        return Karpenter(types, Provisioner(types.machines), Launches(snapshot))
 
-    provisioner = cache(lambda: Provisioner(cached_catalogue().machines))
-
-    def karpenter(cluster: ClusterView) -> Autoscaler:
-        return KarpenterAnswers(cluster, scheduler, cached_catalogue(), provisioner(), on_progress)
-
-    return karpenter
+    return lambda cluster: KarpenterAnswers(cluster, scheduler, karpenter(), on_progress)
 
 
 DETECTORS: Final = (_karpenter, _cluster_autoscaler)

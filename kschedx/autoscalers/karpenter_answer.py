@@ -1,42 +1,31 @@
 """Predicts whether Karpenter adds a node for a pod, and what a NodePool lacks otherwise."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from functools import partial
+from itertools import takewhile
 from typing import Final
 
-from kschedx.api.karpenter import (
-    READY_CONDITIONS,
-    REGISTRATION_FAILED,
-    REGISTRATION_HEALTHY,
-    NodePool,
-)
+from kschedx.api.karpenter import READY_CONDITIONS, NodePool
 from kschedx.api.meta import Condition
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod, PodCondition
-from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, milli
-from kschedx.api.record import cached_property, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import OnProgress, no_progress
-from kschedx.autoscalers.autoscaler import AddedNode, new_names
-from kschedx.autoscalers.catalogue import Catalogue, node_class_of
-from kschedx.autoscalers.karpenter import candidates, room
+from kschedx.api.work import detail_limit
+from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler, new_names
+from kschedx.autoscalers.catalogue import Catalogue
+from kschedx.autoscalers.karpenter import candidates
+from kschedx.autoscalers.karpenter.launches import Launches
 from kschedx.autoscalers.karpenter.machines import UNPRICED, sort_by_price
-from kschedx.autoscalers.karpenter.planned import PlannedNode, Template, node_of, node_of_claim
+from kschedx.autoscalers.karpenter.own_pools import own_pools
+from kschedx.autoscalers.karpenter.passes import is_limited, passes
+from kschedx.autoscalers.karpenter.planned import PlannedNode, node_of, started_node
+from kschedx.autoscalers.karpenter.pool_answers import PoolAnswers
 from kschedx.autoscalers.karpenter.provisioner import Plan, Provisioner, request_of
-from kschedx.autoscalers.karpenter.reasons import explain_refusal
-from kschedx.autoscalers.karpenter.refusals import (
-    Clashes,
-    Deferred,
-    Incompatible,
-    LimitReached,
-    NodePoolRefusal,
-    NoDomain,
-    NoInstanceType,
-    TooManyVolumes,
-    UnknownLabel,
-    Untolerated,
-)
-from kschedx.autoscalers.karpenter.request import PodToProvision
+from kschedx.autoscalers.karpenter.refusals import LimitReached, NoInstanceType
 from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.volumes import unread_kind
+from kschedx.autoscalers.reasons import MaybeReason, Reason, Why
 from kschedx.autoscalers.rejection import rejection
 from kschedx.autoscalers.scale_up import (
     IGNORES_DAEMON_PODS,
@@ -45,265 +34,244 @@ from kschedx.autoscalers.scale_up import (
     Obstacle,
     ScaleUp,
 )
-from kschedx.autoscalers.shortfalls import LimitsInUse, Shortfall, ValueNotAllowed
+from kschedx.autoscalers.shortfalls import NodePoolShortfall
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.karpenter import CAPACITY_TYPE, NODE_POOL, PROVIDERS, ZONE
+from kschedx.ecosystem.karpenter import INSTANCE_TYPE, NODE_POOL
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.snapshot.instance_types import UNKNOWN_RESOURCES
 from kschedx.snapshot.snapshot import Snapshot
 
 _UNSCHEDULABLE: Final = PodCondition(type="PodScheduled", status="False", reason="Unschedulable")
-_ON_DEMAND: Final = "on-demand"
-_CHECKS: Final = (
-    LimitReached,
-    Untolerated,
-    Incompatible,
-    NoDomain,
-    Clashes,
-    NoInstanceType,
-    TooManyVolumes,
-    Deferred,
-)
-"""Karpenter's reasons for rejecting a NodePool, in the order of its checks.
-
-The later the check that fails, the closer the pod is to getting a node.
-"""
-_NO_TYPES: Final = (candidates.NO_INSTANCE_TYPES, candidates.ALL_TYPES_FILTERED_OUT)
-_SKIPPED: Final = {
-    candidates.ALL_TYPES_FILTERED_OUT: "its requirements leave no instance type for sale",
-    candidates.NO_INSTANCE_TYPES: "no instance type is known for it",
-    candidates.STATIC: "it keeps a fixed number of nodes",
-    candidates.BEING_DELETED: "it is being deleted",
-}
 
 
-class KarpenterAnswers:
+class Karpenter(Record):
+    """What all states of one cluster have in common: its instance types, and its launches."""
+
+    catalogue: Catalogue
+    provisioner: Provisioner
+    launches: Launches
+
+    def plan(self, snapshot: Snapshot) -> Plan:
+        return self.provisioner.plan(self.launches.without_sold_out(snapshot))
+
+
+class _Planning:
+    """The passes for one set of waiting pods. Each is made when it is first needed."""
+
+    def __init__(self, karpenter: Karpenter, snapshot: Snapshot, first: Plan) -> None:
+        self.snapshot = snapshot
+        self.first = first
+        self._karpenter = karpenter
+        self._if_free: dict[str, Plan] = {}
+
+    @cached_property
+    def _all(self) -> list[Plan]:
+        is_enough = detail_limit()
+        later = passes(self._karpenter.plan, self.snapshot, self.first)
+        return list(takewhile(lambda each: each is self.first or not is_enough(), later))
+
+    def deciding(self, pod: Pod) -> Plan:
+        """Return the pass that plans a node for the pod, or else the last one that refuses it."""
+        if not any(map(is_limited, self.first.refusals_of(pod).values())):
+            return self.first
+        refusing = [each for each in self._all if pod.key in each.refused]
+        return next((each for each in self._all if each.new_node_for(pod)), refusing[-1])
+
+    def if_free(self, name: str) -> Plan:
+        """Return the pass as if a NodePool were Ready, unlimited, and got all that it orders."""
+        if name not in self._if_free:
+            node_pool, karpenter = (
+                self.snapshot.all(NodePool)[name].with_limits({}),
+                self._karpenter,
+            )
+            conditions = tuple(Condition(condition, "True") for condition in READY_CONDITIONS)
+            free = replace(node_pool, status=replace(node_pool.status, conditions=conditions))
+            snapshot = karpenter.launches.without_sold_out(
+                self.snapshot.with_objects((free,)), name
+            )
+            self._if_free[name] = karpenter.provisioner.plan(snapshot)
+        return self._if_free[name]
+
+
+class KarpenterAnswers(Autoscaler):
     """Predictions of what Karpenter does for the pods of one snapshot."""
 
     def __init__(
         self,
         cluster: ClusterView,
         scheduler: Scheduler,
-        catalogue: Catalogue,
-        provisioner: Provisioner,
+        karpenter: Karpenter,
         on_progress: OnProgress = no_progress,
     ) -> None:
         self._cluster = cluster
         self._scheduler = scheduler
-        self._catalogue = catalogue
-        self._provisioner = provisioner
-        self._plan = provisioner.plan
+        self._karpenter = karpenter
+        self._launches = karpenter.launches
         self._on_progress = on_progress
-        self._served_if_free: dict[str, set[str]] = {}
+
+    @cached_property
+    def _current(self) -> _Planning:
+        snapshot = self._cluster.snapshot
+        on_progress = partial(self._on_progress, "pods planned by Karpenter")
+        available = self._launches.without_sold_out(snapshot)
+        first = self._karpenter.provisioner.plan(available, on_progress)
+        return _Planning(self._karpenter, snapshot, first)
+
+    def _planning(self, pods: Sequence[Pod]) -> _Planning:
+        """Return the passes in which these pods count as unschedulable."""
+        marked = [new for pod in pods if (new := _mark_unschedulable(pod)) is not pod]
+        if not marked:
+            return self._current
+        snapshot = self._cluster.snapshot.with_objects(marked)
+        return _Planning(self._karpenter, snapshot, self._karpenter.plan(snapshot))
 
     def answer(self, pod: Pod) -> ScaleUp:
-        unschedulable = _mark_unschedulable(pod)
-        if unschedulable is pod:
-            snapshot, planned = self._cluster.snapshot, self._current_plan
-        else:
-            snapshot = self._cluster.snapshot.with_objects((unschedulable,))
-            planned = self._plan(snapshot)
-        base = ScaleUp(KARPENTER, "NodePool", notes=tuple(self._notes(planned, pod)))
-        node = planned.new_node_for(pod)
-        if node is not None:
-            new, rejected = _new_node(node, pod), self._scheduler_rejection(node, pod)
-            failed = launch_failure(node.template.node_pool)
-            return replace(
-                base, node=new, trouble=rejected or failed, retries=not rejected and bool(failed)
-            )
-        starting = self._starting_machine(planned, pod)
+        planning = self._planning([pod])
+        planned, node_pools = planning.deciding(pod), planning.snapshot.all(NodePool)
+        own = own_pools(node_pools.values(), pod)
+        names = {pool.name for pool in own}
+        refusals = planned.refusals_of(pod).items()
+        limited = (
+            Obstacle.LIMIT for name, why in refusals if name not in names and is_limited(why)
+        )
+        base = ScaleUp(
+            KARPENTER,
+            "NodePool",
+            notes=tuple(self._notes(planned, pod)),
+            other_obstacles=frozenset(limited),
+            own_pools=own,
+            has_other_pools=len(own) < len(node_pools),
+        )
+        starting = self._starting_machines(planning.first, [pod]).get(pod.key)
         if starting is not None:
-            node_pool = snapshot.all(NodePool).get(starting.labels.get(NODE_POOL, ""))
-            kind = "node" if starting.node is not None else "NodeClaim"
-            new = NewNode(
-                f"NodePool {starting.labels[NODE_POOL]}",
-                starting=f"{kind} {starting.name}",
-                source=starting.name,
+            failed = self._launches.failures.get(starting.labels[NODE_POOL], "")
+            return replace(
+                base, node=_starting_node(starting), trouble=failed, retries=bool(failed)
             )
-            failed = launch_failure(node_pool) if node_pool is not None else ""
-            return replace(base, node=new, trouble=failed, retries=bool(failed))
-        unread = unread_kind(pod, snapshot) if pod.key in planned.rejected else ""
-        if unread:
-            why = f"the snapshot contains no {unread} objects"
+        if (node := planned.new_node_for(pod)) is None:
+            return self._declined(base, pod, planning)
+        new, rejected = _new_node(node, pod), self._scheduler_rejection(node, pod)
+        failed = self._launches.failures.get(node.template.name, "")
+        return replace(
+            base, node=new, trouble=rejected or failed, retries=not rejected and bool(failed)
+        )
+
+    def _declined(self, base: ScaleUp, pod: Pod, planning: _Planning) -> ScaleUp:
+        planned, snapshot, karpenter = planning.deciding(pod), planning.snapshot, self._karpenter
+        if pod.key in planned.rejected and (unread := unread_kind(pod, snapshot)):
+            why = Reason(Why.KIND_NOT_READ, (unread,))
             unknown = (GroupAnswer(name, why, decided=False) for name in snapshot.all(NodePool))
             return replace(base, answers=tuple(unknown))
-        reason = _why_ignored(planned, pod, snapshot)
-        if reason:
+        if reason := _why_ignored(planned, pod, snapshot):
+            is_expected = reason.why is Why.EXPECTED_ON
+            if is_expected and reason.values[0] not in self._launches.snapshot.all(Node):
+                # The two disagree about a simulated node, whose real labels may be others.
+                unknown = (GroupAnswer(each.name, reason, decided=False) for each in base.own_pools)
+                return replace(base, answers=tuple(unknown))
             return replace(base, reason=reason)
-        return replace(base, answers=tuple(self._answers(planned, pod, snapshot)))
+        request = request_of(pod, snapshot, karpenter.provisioner.settings)
+        known = karpenter.catalogue, self._launches
+        pools = PoolAnswers(request, planned, base.own_pools, snapshot, *known, planning.if_free)
+        answers = tuple(pools.all())
+        return replace(
+            base,
+            answers=answers,
+            retries=any(each.obstacle in (Obstacle.NO_MACHINE, Obstacle.QUOTA) for each in answers),
+            notes=(*base.notes, *[Reason(Why.MISLEADING_EVENT)] * pools.has_misleading_event),
+        )
+
+    def shortfalls(self, pod: Pod) -> Iterator[NodePoolShortfall]:
+        from kschedx.autoscalers.karpenter.needs import NodePoolNeeds
+
+        owner, karpenter = pod.metadata.controller, self._karpenter
+        waiting = (view.pod for view in self._cluster.waiting.values() if view.key != pod.key)
+        siblings = (each for each in waiting if owner and each.metadata.controller == owner)
+        pods = [pod, *(each for each in siblings if each.namespace == pod.namespace)]
+        planning = self._planning(pods)
+        starting = self._starting_machines(planning.first, pods)
+        pods = [each for each in pods if each.key not in starting]
+        refused = [each for each in pods if each.key in planning.deciding(each).refused]
+        node_pools = planning.snapshot.all(NodePool)
+        for own in own_pools(node_pools.values(), pod) if refused else ():
+            left, sold_out = (
+                planning.first.left.get(own.name),
+                self._launches.sold_out.get(own.name),
+            )
+            if left is None or not own.suits or own.name in self._launches.failures:
+                continue
+            needs = NodePoolNeeds(
+                node_pools[own.name],
+                refused,
+                planning.snapshot,
+                karpenter.provisioner,
+                karpenter.plan,
+                sold_out.capacity_types if sold_out else (),
+            )
+            if (found := needs.find(left)) is not None:
+                yield found
 
     def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:
         return [self.plan(pods)]
 
     def plan(self, pods: Sequence[Pod]) -> Sequence[AddedNode]:
-        """Return the nodes that Karpenter would add for these pods.
-
-        A node that is launched but has not joined the cluster yet is included if one of the pods
-        fits on it.
-        """
-        snapshot = self._cluster.snapshot
-        planned = self._plan(snapshot.with_objects(map(_mark_unschedulable, pods)))
-        healthy = {
-            pool.name for pool in snapshot.all(NodePool).values() if not launch_failure(pool)
-        }
-        names = new_names(self._cluster)
-        made = [
-            (node_of(node, next(names)), node.pods)
-            for node in planned.new
-            if node.template.name in healthy
+        """Return the nodes that are starting for these pods, and those that Karpenter would add."""
+        snapshot = self._cluster.snapshot.with_objects(map(_mark_unschedulable, pods))
+        planned, names = self._karpenter.plan(snapshot), new_names(self._cluster)
+        starting = self._starting_machines(planned, pods)
+        made: list[tuple[Node, Sequence[str]]] = [
+            (started_node(machine), [key for key, each in starting.items() if each is machine])
+            for machine in dict.fromkeys(starting.values())
+            if machine.claim is not None and not self._launches.is_late(machine.claim)
         ]
-        made += [
-            (node_of_claim(node.claim), list(planned.existing[node.name]))
-            for node in planned.starting
-            if node.node is None and node.claim is not None and node.name in planned.existing
-            if node.labels.get(NODE_POOL) in healthy
-        ]
+        for node in planned.new:
+            if keys := [pod.key for pod in node.pods if pod.key not in starting]:
+                made.append((node_of(node, next(names)), keys))
         return [
-            AddedNode(node, node, tuple(pod.key for pod in its_pods)) for node, its_pods in made
+            AddedNode(node, node, tuple(keys))
+            for node, keys in made
+            if node.labels.get(NODE_POOL) not in self._launches.failures
         ]
+
+    def manages(self, node: Node) -> bool:
+        node_pool = self._cluster.snapshot.get(NodePool, node.labels.get(NODE_POOL, ""))
+        return node_pool is not None and node_pool.spec.replicas is None
 
     def may_add_for(self, pod: Pod) -> bool:
-        return self._provisioner.may_add_for(pod, self._cluster.snapshot)
+        snapshot = self._launches.without_sold_out(self._cluster.snapshot)
+        return self._karpenter.provisioner.may_add_for(pod, snapshot)
 
-    @cached_property
-    def _current_plan(self) -> Plan:
-        on_progress = partial(self._on_progress, "pods planned by Karpenter")
-        return self._plan(self._cluster.snapshot, on_progress)
-
-    def _scheduler_rejection(self, node: PlannedNode, pod: Pod) -> str:
+    def _scheduler_rejection(self, node: PlannedNode, pod: Pod) -> MaybeReason:
         """Return why the scheduler would reject the new node for the pod; empty if it would not."""
         if Ability.FILTER_NODE not in self._scheduler.abilities:
             return ""
         new = node_of(node, next(new_names(self._cluster)))
         larger = self._cluster.with_objects([new, *first_pods(new, NodeView(new), self._cluster)])
         why = rejection(pod, new.name, larger, self._scheduler)
-        return f"the scheduler would not put the pod on it: {why}" if why else ""
+        return why and Reason(Why.SCHEDULER_REJECTS, (why,))
 
-    def _starting_machine(self, planned: Plan, pod: Pod) -> StateNode | None:
-        """Return the node or NodeClaim that is still starting and is expected to take the pod."""
-        name = _expected_on(planned, pod)
-        return next((node for node in planned.starting if node.name == name), None)
+    def _starting_machines(self, planned: Plan, pods: Sequence[Pod]) -> Mapping[str, StateNode]:
+        """Return the node or NodeClaim that is starting for each of these pods that has one.
 
-    def _notes(self, planned: Plan, pod: Pod) -> Iterator[str]:
+        Karpenter's own announcement counts first: a pass may give the pods another place than the
+        one that has launched the NodeClaim, as for a preferred zone.
+        """
+        machines = [each for each in planned.starting if NODE_POOL in each.labels]
+        by_claim = {each.claim.name: each for each in machines if each.claim is not None}
+        expected = {p.key: each for each in machines for p in planned.existing.get(each.name, ())}
+        found = (
+            (pod.key, by_claim.get(self._launches.nominated_claim(pod.key), expected.get(pod.key)))
+            for pod in (pods if machines else ())
+        )
+        return {key: machine for key, machine in found if machine is not None}
+
+    def _notes(self, planned: Plan, pod: Pod) -> Iterator[Reason]:
         reasons = planned.refusals_of(pod).values()
-        if not reasons or any(
-            isinstance(reason, NoInstanceType | LimitReached) for reason in reasons
-        ):
-            yield f"instance types: {self._catalogue.source}"
+        if not reasons or any(isinstance(each, NoInstanceType | LimitReached) for each in reasons):
+            yield Reason(Why.TYPES_FROM, (self._karpenter.catalogue.source,))
         if planned.waits_for_launch:
-            yield (
-                "Karpenter makes no other node until the cloud has "
-                "answered for its newest NodeClaim"
-            )
-        if any(
-            isinstance(reason, NoInstanceType)
-            and not (
-                reason.tests.requirements_met or reason.tests.fits or reason.tests.has_offering
-            )
-            and not self._zones_unread(reason, planned.templates[name])
-            and name not in self._catalogue.partial
-            for name, reason in planned.refusals_of(pod).items()
-        ):
-            yield "Karpenter's own event lists three possible causes; the one above is the true one"
-
-    def _answers(self, planned: Plan, pod: Pod, snapshot: Snapshot) -> Iterator[GroupAnswer]:
-        request = request_of(pod, snapshot, self._provisioner.settings)
-        for name, reason in planned.refusals_of(pod).items():
-            template = planned.templates[name]
-            unread = self._zones_unread(reason, template)
-            limited = _is_limited(reason) and self._adds_node_if_free(name, pod, snapshot)
-            yield GroupAnswer(
-                name,
-                unread or explain_refusal(reason, template, request),
-                not (unread or self._may_know_more(reason, template)),
-                shortfalls=tuple(_shortfalls(reason, template, request)),
-                closeness=_CHECKS.index(type(reason)) if type(reason) in _CHECKS else 0,
-                obstacle=Obstacle.LIMIT if limited else None,
-            )
-        for name, why in planned.skipped.items():
-            skipped = _why_skipped(name, planned, snapshot)
-            would = why == candidates.NOT_READY and self._adds_node_if_free(name, pod, snapshot)
-            also = ", and would take the pod once it is ready" if would else ""
-            decided = why != candidates.OTHER_PROVIDER and not (
-                name in self._catalogue.partial and why in _NO_TYPES
-            )
-            yield GroupAnswer(
-                name, f"{skipped}{also}", decided, obstacle=Obstacle.FAULT if would else None
-            )
-
-    def _zones_unread(self, reason: NodePoolRefusal, template: Template) -> str:
-        """Return a note if the pod needs certain zones but the NodePool's zones are unknown.
-
-        They are unknown if its EC2NodeClass was not read. In all other cases, return "".
-        """
-        node_class = template.node_pool.spec.template.spec.node_class_ref
-        wants_zone = (isinstance(reason, NoInstanceType) and ZONE in reason.requirements) or (
-            isinstance(reason, NoDomain) and reason.label == ZONE
-        )
-        if (
-            not wants_zone
-            or PROVIDERS[node_class.group].ec2 is None
-            or node_class_of(template.node_pool, self._cluster.snapshot) is not None
-        ):
-            return ""
-        return f"its zones are not known, since {node_class.kind} {node_class.name} was not read"
-
-    def _may_know_more(self, reason: NodePoolRefusal, template: Template) -> bool:
-        """Return whether the real Karpenter might accept a pod that this model rejects.
-
-        Karpenter may know labels, zones or instance types that kschedx does not.
-        """
-        partial = template.name in self._catalogue.partial
-        if isinstance(reason, Incompatible) and isinstance(reason.reason, UnknownLabel):
-            unknown = PROVIDERS[template.node_pool.provider].unknown_labels
-            hidden = bool(unknown) and self._cluster.snapshot.redacted  # it has a pseudonym
-            return hidden or reason.reason.label.startswith(unknown)
-        if isinstance(reason, NoDomain):
-            return partial
-        return isinstance(reason, NoInstanceType) and (
-            partial
-            or any(_may_offer(name, amount, template) for name, amount in reason.needs.items())
-        )
-
-    def _adds_node_if_free(self, name: str, pod: Pod, snapshot: Snapshot) -> bool:
-        """Return whether the NodePool would add a node for the pod, if Ready and without limits."""
-        known = self._served_if_free if snapshot is self._cluster.snapshot else {}
-        if name not in known:
-            node_pool = snapshot.all(NodePool)[name]
-            conditions = tuple(Condition(condition, "True") for condition in READY_CONDITIONS)
-            free = replace(
-                node_pool,
-                spec=replace(node_pool.spec, limits={}),
-                status=replace(node_pool.status, conditions=conditions),
-            )
-            nodes = self._plan(snapshot.with_objects((free,))).new
-            known[name] = {
-                each.key for node in nodes if node.template.name == name for each in node.pods
-            }
-        return pod.key in known[name]
-
-
-def _is_limited(reason: NodePoolRefusal) -> bool:
-    """Return whether a NodePool's `limits` are at least part of the reason why it adds no node."""
-    return isinstance(reason, LimitReached) or (
-        isinstance(reason, NoInstanceType) and bool(reason.left)
-    )
-
-
-def _may_offer(resource: str, amount: int, template: Template) -> bool:
-    """Return whether a real node might have `amount` of a resource although no known type does.
-
-    This can be true for ephemeral storage, because the node class sets the disk size. It can also
-    be true for resources that kschedx's EC2 table lacks, such as those under "vpc.amazonaws.com/".
-    """
-    machines = template.machines
-    if resource == EPHEMERAL_STORAGE:  # the node class sets the size of the disk
-        return all(machine.allocatable.get(resource, 0) < amount for machine in machines)
-    unknown = resource.startswith(UNKNOWN_RESOURCES)
-    return unknown and not any(resource in machine.capacity for machine in machines)
+            yield Reason(Why.AWAITS_LAUNCH)
 
 
 def _mark_unschedulable(pod: Pod) -> Pod:
@@ -329,85 +297,30 @@ def _new_node(node: PlannedNode, pod: Pod) -> NewNode:
     )
 
 
-def _why_ignored(planned: Plan, pod: Pod, snapshot: Snapshot) -> str:
-    """Return why Karpenter tries no NodePool for the pod; empty if it tries them."""
+def _starting_node(machine: StateNode) -> NewNode:
+    kind = "node" if machine.node is not None else "NodeClaim"
+    return NewNode(
+        f"NodePool {machine.labels[NODE_POOL]}",
+        tuple(filter(None, [machine.labels.get(INSTANCE_TYPE)])),
+        starting=f"{kind} {machine.name}",
+        source=machine.name,
+    )
+
+
+def _why_ignored(planned: Plan, pod: Pod, snapshot: Snapshot) -> Reason | None:
+    """Return why Karpenter tries no NodePool for the pod; None if it tries them."""
     why = planned.rejected.get(pod.key, "")
     if why == candidates.AVOIDS_KARPENTER:
-        return f"it ignores pods that require or prefer nodes without {NODE_POOL}"
+        return Reason(Why.AVOIDS_KARPENTER)
     if why:
-        return f"it ignores the pod: {candidates.rejection(pod, snapshot, label_help='')}"
+        return Reason(Why.INVALID_POD, (candidates.rejection(pod, snapshot, label_help=""),))
     if pod.key in planned.not_considered:
-        if pod.status.nominated_node_name:
-            return "the pod waits for a preemption"
-        return IGNORES_DAEMON_PODS
-    name = _expected_on(planned, pod)
-    if name:
-        return f"it expects the pod to fit {name}, where the scheduler rejects it"
+        is_nominated = pod.status.nominated_node_name
+        return Reason(Why.AWAITS_PREEMPTION) if is_nominated else IGNORES_DAEMON_PODS
+    for name, pods in planned.existing.items():
+        if any(each.key == pod.key for each in pods):
+            return Reason(Why.EXPECTED_ON, (name,))
     refused = planned.refused.get(pod.key)
     if refused is not None and refused.overall is not None and not planned.skipped:
-        return str(refused.overall)
-    return ""
-
-
-def _expected_on(planned: Plan, pod: Pod) -> str:
-    """Return the existing node on which Karpenter expects the pod to fit; empty if none."""
-    nodes = planned.existing.items()
-    return next((name for name, pods in nodes if any(each.key == pod.key for each in pods)), "")
-
-
-def launch_failure(node_pool: NodePool) -> str:
-    """Return why the NodePool's latest instances failed to join the cluster as nodes.
-
-    The result is empty if they did not fail.
-
-    Upstream: pkg/controllers/nodeclaim/lifecycle/liveness.go updateNodePoolRegistrationHealth.
-    """
-    conditions = node_pool.status.conditions
-    health = next(
-        (condition for condition in conditions if condition.type == REGISTRATION_HEALTHY), None
-    )
-    if health is None or health.status != "False":
-        return ""
-    if health.reason == REGISTRATION_FAILED:
-        return f"the last machines of NodePool {node_pool.name} never joined the cluster"
-    why = health.message or health.reason.removeprefix("LaunchFailed")
-    return f"the last launches of NodePool {node_pool.name} failed{f': {why}' if why else ''}"
-
-
-def _why_skipped(name: str, planned: Plan, snapshot: Snapshot) -> str:
-    """Explain in plain words why Karpenter does not use the NodePool `name` for any pod."""
-    why = planned.skipped[name]
-    if name in planned.too_few_values:
-        return "its instance types offer too little choice for minValues"
-    if why == candidates.OTHER_PROVIDER:
-        provider = snapshot.all(NodePool)[name].provider
-        return f"kschedx does not know its provider{provider and f', {provider}'}"
-    if why != candidates.NOT_READY:
-        return _SKIPPED[why]
-    node_pool = snapshot.all(NodePool)[name]
-    owner = node_class_of(node_pool, snapshot)
-    conditions = (*(owner.status.conditions if owner else ()), *node_pool.status.conditions)
-    unmet = [condition for condition in conditions if condition.status != "True"]
-    # Snapshots hold no messages.
-    states = [
-        condition.message or f"{condition.type} is {condition.reason or condition.status}"
-        for condition in unmet
-    ]
-    return f"it is not ready{f' ({states[0]})' if states else ''}"
-
-
-def _shortfalls(
-    reason: NodePoolRefusal, template: Template, request: PodToProvision
-) -> Iterator[Shortfall]:
-    """Yield the settings of a NodePool whose change may make it accept the pod."""
-    limits = template.node_pool.spec.limits
-    if isinstance(reason, LimitReached) and reason.nodes:
-        yield LimitsInUse({room.NODES: 0}, ({room.NODES: 1000},))
-    elif isinstance(reason, LimitReached | NoInstanceType) and reason.left:
-        large = (each for each in template.machines if room.fits(request.needs, each.allocatable))
-        sizes = sorted(large, key=lambda each: (each.capacity.get(CPU, 0), each.name))
-        if all(milli(limits[name]) for name in reason.left):  # else it is switched off on purpose
-            yield LimitsInUse(reason.left, tuple(each.capacity for each in sizes))
-    allowed = template.requirements.get(CAPACITY_TYPE)
-    if isinstance(reason, NoInstanceType) and allowed and _ON_DEMAND not in allowed.values:
-        yield ValueNotAllowed(CAPACITY_TYPE, _ON_DEMAND)
+        return Reason(Why.QUOTED, (str(refused.overall),))
+    return None

@@ -1,25 +1,23 @@
-"""What a pool lacks to add a node for a pod. `kschedx.fixes.pools` proposes changes from it."""
-
-from collections.abc import Mapping
+"""What a NodePool lacks to add a node for a pod. Its fixes are made from that."""
 
 from kschedx.api.record import Record
 
 
-class Shortfall(Record):
-    """A setting of a pool that keeps its autoscaler from adding a node for a pod."""
+class MoreValues(Record):
+    """Values of a label that one of a NodePool's requirements excludes, and that pods need."""
 
-
-class LimitsInUse(Shortfall):
-    """A NodePool's limits leave too little for a node. Amounts are in thousandths."""
-
-    left: Mapping[str, int]
-    """The unused part of each limit."""
-    sizes: tuple[Mapping[str, int], ...]
-    """The capacities of the instance types that are large enough for the pod, smallest first."""
-
-
-class ValueNotAllowed(Shortfall):
-    """A NodePool's requirements exclude a label's value with which it may have a node."""
-
+    place: int
+    """The index of the requirement."""
     label: str
-    value: str
+    added: tuple[str, ...]
+    values: tuple[str, ...]
+    """The `values` with which the requirement allows them."""
+
+
+class NodePoolShortfall(Record):
+    """What a NodePool lacks to add nodes for all pods that wait for it."""
+
+    node_pool: str
+    requirements: tuple[MoreValues, ...]
+    limits: tuple[tuple[str, str], ...]
+    """The least amount of each limit that is too low, as (resource, quantity)."""

@@ -3,7 +3,8 @@
 from collections.abc import Sequence
 
 from kschedx.api.pod import Pod
-from kschedx.autoscalers.autoscaler import AddedNode
+from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
+from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import IGNORES_DAEMON_PODS, GroupAnswer, ScaleUp
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.views import ClusterView
@@ -11,7 +12,7 @@ from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import KARPENTER
 
 
-class UnreadNodePools:
+class UnreadNodePools(Autoscaler):
     """A stand-in for the Karpenter model, used if the NodePools were not read.
 
     It answers "unknown" for every pod and plans no nodes.
@@ -26,7 +27,9 @@ class UnreadNodePools:
     def answer(self, pod: Pod) -> ScaleUp:
         if is_one_per_node(pod):
             return ScaleUp(KARPENTER, "NodePool", reason=IGNORES_DAEMON_PODS)
-        answers = (GroupAnswer(name, "it was not read", decided=False) for name in self._names)
+        answers = (
+            GroupAnswer(name, Reason(Why.POOL_NOT_READ), decided=False) for name in self._names
+        )
         return ScaleUp(KARPENTER, "NodePool", answers=tuple(answers))
 
     def plans(self, pods: Sequence[Pod]) -> Sequence[Sequence[AddedNode]]:

@@ -59,6 +59,7 @@ class Reported(Record):
     times: int = 1
     seen_at: str = ""
     """Timestamp of the last occurrence; empty if unknown."""
+    first_seen_at: str = ""
     warning: bool = False
     source: Origin | None = None
     event_reason: str = ""
@@ -76,6 +77,7 @@ class Reported(Record):
             component=event.component,
             times=event.times,
             seen_at=event.seen_at,
+            first_seen_at=event.metadata.creation_timestamp or event.seen_at,
             warning=event.type == "Warning",
         )
 

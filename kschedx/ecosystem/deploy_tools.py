@@ -145,8 +145,11 @@ def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
     """Detect the tool that deployed an object. `managers` are the names in its managedFields."""
     marks = {**item.metadata.labels, **item.metadata.annotations}
     # Controllers copy a tracking id to other objects: it counts only on the one that it names.
-    id_suffix = f"/{item.kind_name.partition('.')[0]}:{item.namespace}/{item.name}"
-    if not marks.get(TRACKING_ID, "").endswith(id_suffix):
+    # That of a cluster-scoped object has the application's namespace.
+    kind, _, key = marks.get(TRACKING_ID, "").rpartition(":")
+    named = key if item.namespace else f"/{key.partition('/')[2]}"
+    is_kind = kind.endswith(f"/{item.kind_name.partition('.')[0]}")
+    if not is_kind or named != f"{item.namespace}/{item.name}":
         marks.pop(TRACKING_ID, None)
     matching = (each for each in DEPLOY_TOOLS if each.mark in marks or each.manager in managers)
     return next(matching, UNKNOWN)

@@ -24,12 +24,20 @@ _REASONS: Final = """
 """
 NODE_HISTORY: Final = ("DeletingNode", "NodeNotReady", "RemovingNode", "ScaleDown")
 """The reasons of the Normal events which tell that a node has gone, or was down."""
+NOMINATED: Final = "Nominated"
+"""The reason with which Karpenter announces a node or a NodeClaim for a pod."""
+NO_CAPACITY: Final = "InsufficientCapacityError"
+"""The reason with which Karpenter reports a launch that the cloud has refused."""
+NO_TYPES: Final = "NoCompatibleInstanceTypes"
+"""The reason with which Karpenter reports a NodePool that has no available offering."""
 KARPENTER_COMPONENTS: Final = ("karpenter", "eks-auto-mode/compute")
 """The sources of Karpenter's events. Its FailedScheduling is not the scheduler's."""
 EVENT_WORDS: Final = frozenset(
     (
         *_REASONS.split(),
         *NODE_HISTORY,
+        NO_CAPACITY,
+        NO_TYPES,
         *IMAGE_ERRORS,
         *REJECTIONS,
         "Normal",
@@ -127,6 +135,8 @@ class Meaning(Enum):
     SERVICE = auto()
     GATE = auto()
     VOLUME_SECRET = auto()
+    NO_SPOT = auto()
+    NOMINATED = auto()
 
 
 PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
@@ -267,6 +277,8 @@ PHRASES: Final[Mapping[Meaning, tuple[str, ...]]] = {
         'exceeded quota: "{}"',  # since 1.35
         "max total nodes in cluster reached",
     ),
+    Meaning.NO_SPOT: ("no Spot capacity", "MaxSpotInstanceCountExceeded"),
+    Meaning.NOMINATED: ("should schedule on: nodeclaim/{}",),
     Meaning.BACKOFF: ("in backoff after failed scale-up",),
     Meaning.GROUP_NOT_READY: ("not ready for scale-up",),
     Meaning.PREEMPTED: ("Preempted by pod {} on node {}",),

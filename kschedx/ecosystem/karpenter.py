@@ -113,7 +113,17 @@ ZONE: Final = "topology.kubernetes.io/zone"
 INSTANCE_TYPE: Final = "node.kubernetes.io/instance-type"
 RESERVATION: Final = "karpenter.k8s.aws/capacity-reservation-id"
 RESERVED: Final = "reserved"
-CAPACITY_TYPES: Final = ("on-demand", "spot", RESERVED)
+ON_DEMAND: Final = "on-demand"
+SPOT: Final = "spot"
+CAPACITY_TYPES: Final = (ON_DEMAND, SPOT, RESERVED)
+SIZE_LABELS: Final = (
+    INSTANCE_TYPE,
+    *(f"{key}/instance-{size}" for key in (AWS, _AUTO_MODE) for size in ("size", "cpu", "memory")),
+    *sorted(_labels(_AZURE, "sku-cpu sku-memory sku-name")),
+)
+"""The labels in which the instance types of one family differ."""
+ADJUSTABLE_LABELS: Final = (ZONE, CAPACITY_TYPE, *SIZE_LABELS)
+"""The labels for which a NodePool can allow one more value, and still serve the same pods."""
 
 RESTRICTED_DOMAINS: Final = ("karpenter.k8s.aws", "karpenter.sh")
 """Label domains that Karpenter reserves. Users cannot define their own labels in them."""

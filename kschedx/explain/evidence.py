@@ -13,7 +13,7 @@ from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.words import few_names
 from kschedx.api.workloads.workload import Templated, Workload
-from kschedx.autoscalers.scale_up import ReplayAutoscaler, ScaleUp, with_events
+from kschedx.autoscalers.scale_up import ReplayAutoscaler
 from kschedx.cluster.events import events_of
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import relative_name, workload_name
@@ -29,6 +29,8 @@ from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.scheduler import Scheduler
+from kschedx.explain.autoscaling.events import with_events
+from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.forecasts.what_if import (
     NOTHING,
     PreemptionSummary,
@@ -261,20 +263,21 @@ class Evidence(Record, dict=True):
         return with_resource(found, self.pod, self.snapshot) if self.exists else found
 
     @cached_property
-    def scale_up(self) -> ScaleUp | None:
+    def scale_up(self) -> ScaleUpReport | None:
         """What the autoscaler would do for the pod; None if there is none or no node is needed."""
         if self.situation not in LACKS_A_NODE:
             return None
         forecast = self.replay_autoscaler(self.pod) if self.replay_autoscaler else None
         if self.situation is Situation.REJECTED_BEFORE_NODES:
-            return forecast if forecast and forecast.node else None  # it lacks more than a node
+            # It lacks more than a node.
+            return ScaleUpReport(forecast) if forecast and forecast.node else None
         return with_events(forecast, self.home, self.waited)
 
     @cached_property
     def pool_fixes(self) -> Mapping[str, Fixes]:
         """The changes with which the autoscaler would add a node, by pool."""
         search = self.pool_search
-        return search.run(self.scale_up) if search and self.scale_up else {}
+        return search.run(self.scale_up.forecast) if search and self.scale_up else {}
 
     @cached_property
     def waiting_outcome(self) -> Outcome | None:

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Final
 from kschedx.api.published import Facts, Hidden, NodeNames, published
 from kschedx.api.record import Record, field, replace
 from kschedx.api.words import few_names
-from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.names import workload_name
 from kschedx.cluster.pools import Pool
 from kschedx.cluster.references import PodReference
@@ -17,7 +16,7 @@ from kschedx.cluster.statements import Sentence, Statement, as_statement
 from kschedx.cluster.workload import WorkloadState
 from kschedx.engine.attempt import UNKNOWN_SCORING
 from kschedx.engine.traces import NodeTrace, Verdict
-from kschedx.explain.autoscaling.remedies import with_remedies
+from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.what_if import NOTHING, PreemptionSummary, WhatIf
 from kschedx.explain.leads.lead import Lead
@@ -208,7 +207,7 @@ class Explanation(Record):
     """The expected result once the causes in `rejection` are fixed; null if there are none."""
     what_if: WhatIf = NOTHING
     """The results of trying the pod again without certain pods, such as terminating ones."""
-    scale_up: ScaleUp | None = None
+    scale_up: ScaleUpReport | None = None
     """The expected reaction of the autoscaler; null if there is none, or no new node is needed."""
     waiting_outcome: Outcome | None = None
     """How far the pod's workload gets if nobody acts; null if that was not simulated."""
@@ -410,7 +409,7 @@ def explain(
         also_blocked=evidence.also_blocked,
         what_if=evidence.what_if,
         waiting_outcome=evidence.waiting_outcome,
-        scale_up=evidence.scale_up and with_remedies(evidence.scale_up, evidence.pool_fixes),
+        scale_up=evidence.scale_up and evidence.scale_up.with_fixes(evidence.pool_fixes),
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
     )

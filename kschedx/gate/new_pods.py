@@ -7,6 +7,11 @@ from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, as_sentence, format_count, join_names
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.engine.causes.never_tried import SchedulerNotServed
+from kschedx.explain.autoscaling.simulated import (
+    not_checked_in,
+    why_no_node,
+    why_scale_up_is_unknown,
+)
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.explain.situation import Situation
 from kschedx.gate import suspects
@@ -15,7 +20,6 @@ from kschedx.gate.diagnosed_pod import DiagnosedPod
 from kschedx.gate.findings import Finding, part_of, pods_would_not
 from kschedx.gate.outcomes import AppliedOutcomes
 from kschedx.gate.targets import SCALED, CheckTarget
-from kschedx.simulate.autoscaler import why_no_node, why_scale_up_is_unknown
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.live_pod import LivePod
 from kschedx.snapshot.kinds import BY_TYPE
@@ -208,7 +212,7 @@ class NewPods(Record, dict=True):
             cluster = cluster.with_objects([workload]) if is_new else cluster
         diagnosed = DiagnosedPod.of(first.view, cluster, scheduler)
         unknown_reason = (
-            world.not_checked.get(first.key)
+            not_checked_in(world).get(first.key)
             or diagnosed.unknown_reason
             or why_scale_up_is_unknown(world, first.view)
         )

@@ -16,6 +16,7 @@ from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.revisions import with_restart_annotation
+from kschedx.explain.autoscaling.simulated import scale_up_in, why_scale_up_is_unknown
 from kschedx.fixes.fix import Fix
 from kschedx.gate.additions import gets_other_additions
 from kschedx.gate.applied import Applied
@@ -24,7 +25,6 @@ from kschedx.gate.rollouts import Simulate, first_full_fix, is_certain_to_roll, 
 from kschedx.gate.suspects import STRATEGY
 from kschedx.gate.targets import CHANGED, SAME, CheckTarget, strategy_of
 from kschedx.scenarios.rollout.report import RolloutOutcome
-from kschedx.simulate.autoscaler import scale_up, why_scale_up_is_unknown
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -183,7 +183,7 @@ def _why_no_extra_pod(applied: Applied, target: CheckTarget) -> str:
             return refusal.message
         if scheduler.serves(view):
             attempt = scheduler.attempt(view, world.cluster, every_rule=False, dry_runs=False)
-            new_node = None if attempt.winners else scale_up(world, view.pod)
+            new_node = None if attempt.winners else scale_up_in(world, view.pod)
             if attempt.winners or (new_node is not None and new_node.adds):
                 return ""
             why = f", and {new_node.headline}" if new_node is not None and new_node.headline else ""

@@ -14,10 +14,11 @@ from kschedx.cluster.names import name_owner, relative_name
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS, IN_PROGRESS
+from kschedx.explain.autoscaling.simulated import scale_up_in
 from kschedx.explain.evidence import Evidence, plain_evidence
 from kschedx.explain.rejections.funnel import NodeGroup
 from kschedx.explain.rejections.funnel_rows import phrase
-from kschedx.simulate.autoscaler import cluster_now, scale_up
+from kschedx.simulate.autoscaler import cluster_now
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
@@ -198,15 +199,14 @@ def autoscaler_sentences(world: World, pending: LivePod | None) -> Iterator[str]
     """
     if added := {event.node for event in world.events if event.code == "node-added"}:
         yield f"The autoscaler adds {format_count(len(added), 'node')} for the new pods."
-    answer = scale_up(world, pending.pod) if pending is not None else None
+    answer = scale_up_in(world, pending.pod) if pending is not None else None
     if answer is None or answer.adds or not answer.headline:
         return
     if answer.trouble:
         yield f"{answer.autoscaler} would add a node, but {answer.trouble}."
         return
     verdict = "may or may not add a node" if answer.undecided else "would add no node"
-    groups = [group for group in answer.answers if group.decided != answer.undecided]
-    nearest = max(groups, key=lambda group: (bool(group.remedy), group.closeness), default=None)
+    nearest = answer.nearest
     if answer.reason or nearest is None:
         yield f"{answer.autoscaler} {verdict}{f': {answer.reason}' if answer.reason else ''}."
     elif answer.undecided:
@@ -220,7 +220,7 @@ def undecided_story(world: World, namespace: str = "") -> Story:
     key, why = min(world.not_checked.items())
     live = world.store.pods.get(key)
     name = key if live is None else name_pods([live], world, namespace)
-    answer = scale_up(world, live.pod) if live and key in world.unknown_scale_ups else None
+    answer = world.unknown_scale_ups.get(key) if live else None
     if answer is not None:
         cause = f"it depends on whether {answer.autoscaler} adds a node"
         return Story(cause, (as_sentence(f"{name} fits none of the existing nodes"),))

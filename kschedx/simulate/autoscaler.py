@@ -54,47 +54,33 @@ def _model_now(world: World) -> _Model:
     return cache(lambda: None if autoscaling is None else autoscaling.of(cluster_now(world)))
 
 
-def why_no_node(world: World, pods: Iterable[LivePod]) -> str:
-    """Return why the autoscaler adds no node for the first pending pod in `pods`.
-
-    The result is empty if no pod is pending, if there is no autoscaler, or if the autoscaler would
-    add a node.
-    """
-    live = next((pod for pod in pods if not pod.node), None)
-    answer = scale_up(world, live.pod) if live is not None else None
-    return "" if answer is None or answer.adds else answer.headline
-
-
 def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
     """Mark a pending pod as "not checked" if the autoscaler's decision for it is unknown."""
     if world.autoscaling is None:
         return
-    by_owner, model = dict[object, str](), _model_now(world)
+    by_owner, model = dict[object, ScaleUp | None](), _model_now(world)
     for live in pods:
         if not live.node and not live.terminal and live.key not in world.not_checked:
             key = (live.owner, live.revision) if live.owner is not None else live.key
             if key not in by_owner:
-                by_owner[key] = why_scale_up_is_unknown(world, live.view, model)
-            if by_owner[key]:
-                world.not_checked[live.key] = by_owner[key]
-                world.unknown_scale_ups.add(live.key)
+                by_owner[key] = unknown_scale_up(world, live.view, model)
+            if (answer := by_owner[key]) is not None:
+                world.not_checked[live.key] = (
+                    f"it depends on whether {answer.autoscaler} adds a node"
+                )
+                world.unknown_scale_ups[live.key] = answer
 
 
-def why_scale_up_is_unknown(world: World, pod: PodView, model: _Model | None = None) -> str:
-    """Return why it is unknown whether the autoscaler adds a node for the pod.
-
-    The result is empty if that is known, or if the pod needs no new node.
-    """
+def unknown_scale_up(world: World, pod: PodView, model: _Model | None = None) -> ScaleUp | None:
+    """Return the autoscaler's answer for a pod that fits no node, if that answer is open."""
     scheduler = world.scheduler
     if world.autoscaling is None or scheduler.hold_verdict(pod, world.cluster) is not None:
-        return ""
+        return None
     attempt = scheduler.attempt(pod, world.cluster, every_rule=False, dry_runs=False)
     if attempt.winners or attempt.prefilter is not None or attempt.error:
-        return ""
+        return None
     answer = scale_up(world, pod.pod, model)
-    if answer is None or not answer.undecided:
-        return ""
-    return f"it fits no node, and {answer.headline}"
+    return answer if answer is not None and answer.undecided else None
 
 
 def scale_up(world: World, pod: Pod, model: _Model | None = None) -> ScaleUp | None:

@@ -18,6 +18,7 @@ from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.work import Units, charge, stop_if_out_of_work
 from kschedx.api.workloads.workload import Workload
+from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Seconds, Timing
@@ -150,7 +151,7 @@ class World:
         """
         self.not_checked: dict[str, str] = {}
         """Reasons why the simulation's result is unknown, keyed by pod or workload."""
-        self.unknown_scale_ups: set[str] = set()
+        self.unknown_scale_ups: dict[str, ScaleUp] = {}
         """The pods that are not checked because an autoscaler may or may not add a node."""
         self.scale_up_varies = False
         """Whether an autoscaler has chosen by chance, in a way that may matter."""

@@ -1,8 +1,8 @@
 """Selects the Events that a snapshot keeps.
 
 These are all Events of Pending pods and of their volume claims, the Warnings of other objects, the
-few that tell of a node that has gone, and one Event of each program that reports any, which shows
-which pod runs that program.
+few that tell of a node that has gone or of a launch that has failed, and one Event of each program
+that reports any, which shows which pod runs that program.
 """
 
 from collections import Counter
@@ -13,6 +13,7 @@ from typing import Any, Final
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.core import ConfigMap
 from kschedx.api.event import Event
+from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
@@ -20,7 +21,12 @@ from kschedx.api.pod import MIRROR, Pod, PodCondition
 from kschedx.api.record import replace
 from kschedx.api.storage import ObjectReference, PersistentVolume, PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
-from kschedx.ecosystem.event_phrases import KARPENTER_COMPONENTS, NODE_HISTORY
+from kschedx.ecosystem.event_phrases import (
+    KARPENTER_COMPONENTS,
+    NO_CAPACITY,
+    NO_TYPES,
+    NODE_HISTORY,
+)
 from kschedx.snapshot.kinds import BY_TYPE, POD_OWNERS, WORKLOADS, Kind
 from kschedx.snapshot.snapshot import Snapshot
 from kschedx.snapshot.unknown_fields import UID
@@ -95,13 +101,8 @@ def with_relevant_events(snapshot: Snapshot) -> Snapshot:
         subject = _subject_of(event, snapshot, others)
         if event.reason == PREEMPTED and id(subject) not in waiting:
             subject = heirs.get(_family(event.namespace, event.involved_object.name))
-        if event.reason in NODE_HISTORY and event.involved_object.kind == Node.kind_name:
-            node = ObjectReference(Node.kind_name, "", event.involved_object.name)
-            events[key] = replace(event, involved_object=node)  # the Node may be gone
-            continue
-        if event.involved_object.name == STATUS_MAP and event.type == "Warning":
-            about = ObjectReference(ConfigMap.kind_name, event.namespace, STATUS_MAP)
-            events[key] = replace(event, involved_object=about)  # the ConfigMap may not be read
+        if (about := _lasting_subject(event)) is not None:
+            events[key] = replace(event, involved_object=about)
             continue
         if subject is None:
             continue
@@ -118,6 +119,22 @@ def with_relevant_events(snapshot: Snapshot) -> Snapshot:
     events = {key: events[key] for key in snapshot.all(Event) if key in events}
     snapshot = replace(snapshot, objects={**snapshot.objects, Event: events})
     return snapshot.with_objects(_with_messages(snapshot, events.values()))
+
+
+def _lasting_subject(event: Event) -> ObjectReference | None:
+    """Return what an Event is about, if it is kept whether or not the snapshot has that object."""
+    about = event.involved_object
+    kind = about.kind.partition(".")[0]
+    if event.reason in NODE_HISTORY and about.kind == Node.kind_name:
+        return ObjectReference(Node.kind_name, "", about.name)
+    if about.name == STATUS_MAP and event.type == "Warning":
+        return ObjectReference(ConfigMap.kind_name, event.namespace, STATUS_MAP)
+    if event.reason == NO_CAPACITY and kind == NodeClaim.__name__:
+        # Karpenter deletes it at once. Its name is that of its NodePool, with a suffix.
+        return ObjectReference(NodePool.kind_name, "", about.name.rpartition("-")[0])
+    if event.reason in (NO_CAPACITY, NO_TYPES) and kind == NodePool.__name__:
+        return ObjectReference(NodePool.kind_name, "", about.name)
+    return None
 
 
 def _family(namespace: str, name: str) -> tuple[str, str]:

@@ -12,7 +12,7 @@ from kschedx.api.core import ConfigMap
 from kschedx.api.node import Node
 from kschedx.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
 from kschedx.autoscalers.cluster_autoscaler.groups import node_groups
-from kschedx.autoscalers.scale_up import ScaleUp
+from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.builders import RELEASE, cluster, node, pod
 
@@ -41,11 +41,11 @@ def taint(key: str) -> Mapping[str, str]:
 
 def answer(
     nodes: Sequence[Node], reported: ConfigMap | None, spec: Mapping[str, Any], cpu: str
-) -> ScaleUp:
+) -> ScaleUpReport:
     full = [pod(f"old-{member.name}", requests={"cpu": "4"}, node=member.name) for member in nodes]
     waiting = pod("new", requests={"cpu": cpu}, spec=spec)
     held = cluster(*nodes, *full, waiting, *filter(None, [reported]))
-    return NodeGroupAnswers(held, KubeScheduler(RELEASE)).answer(waiting)
+    return ScaleUpReport(NodeGroupAnswers(held, KubeScheduler(RELEASE)).answer(waiting))
 
 
 ZONE_B = {"nodeSelector": {ZONE: "b"}}

@@ -7,6 +7,7 @@ import pytest
 from kschedx.autoscalers.karpenter.compatibility import clash
 from kschedx.autoscalers.karpenter.reasons import _labels
 from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, exactly
+from kschedx.explain.autoscaling.reasons import in_words
 from tests.questions import QUESTIONS, ask
 
 OFFERED = {
@@ -25,7 +26,7 @@ def test_reason_names_the_label_that_the_node_pool_cannot_provide(text: str) -> 
     reason = clash({"k": OFFERED[text]}, {"k": exactly("k", "x")})
 
     assert reason is not None
-    assert _labels(reason, "it requires") == f"it requires k in (x), but the NodePool has {text}"
+    assert in_words(_labels(reason)) == f"the pod requires k in (x), but the NodePool has {text}"
 
 
 def test_answer_says_when_no_work_is_left_for_a_search_of_fixes(monkeypatch) -> None:

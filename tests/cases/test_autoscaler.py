@@ -49,13 +49,13 @@ EXPECTED: Final[dict[str, Expected]] = {
         "pod-too-large",
         "Karpenter adds no node to NodePool default: the pod needs 3500m cpu and DaemonSets 500m,"
         " but the largest type has 3920m for pods",
-        fixes=("lower-request", "add-node"),
+        fixes=("widen-node-pool-requirement", "lower-request"),
     ),
     "label-that-no-nodepool-defines": Expected(
         "no-matching-node",
         "Karpenter adds no node to NodePool default: the pod requires label team, which the "
         "NodePool does not define",
-        fixes=("label-node", "add-node", "drop-node-selector"),
+        fixes=("label-node", "drop-node-selector"),
     ),
     "limit-is-reached": Expected(
         "autoscaler-held-back",
@@ -66,7 +66,6 @@ EXPECTED: Final[dict[str, Expected]] = {
     "limit-of-zero": Expected(
         "autoscaler-held-back",
         "Karpenter adds no node to NodePool default: limits.cpu is 0, so it makes no nodes",
-        fixes=("add-node",),
     ),
     "limits-leave-only-small-types": Expected(
         "autoscaler-held-back",
@@ -106,7 +105,6 @@ EXPECTED: Final[dict[str, Expected]] = {
         "autoscaler-held-back",
         "Karpenter adds no node to NodePool default: it is not ready (SubnetSelector did not "
         "match any Subnets), and would take the pod once it is ready",
-        fixes=("add-node",),
     ),
     "nodes-come-in-vain": Expected(
         "volume-node-gone",
@@ -125,19 +123,16 @@ EXPECTED: Final[dict[str, Expected]] = {
         "resource-missing",
         "Karpenter adds no node to NodePool default: none of its instance types is known to have "
         "example.com/fpga",
-        fixes=("add-node",),
     ),
     "spread-counts-a-zone-of-another-nodepool": Expected(
         "nodes-full",
-        "Karpenter adds no node, not even to NodePool default: topology spread allows no zone "
+        "Karpenter adds no node to NodePool default: topology spread allows no zone "
         "that its nodes can have: eu-west-1a has 1, eu-west-1b has 1 and eu-west-1c has 0",
-        fixes=("add-node",),
     ),
     "zones-do-not-meet": Expected(
         "volume-unreachable",
         "Karpenter adds no node to NodePool default: there is no capacity for sale in eu-west-1c,"
         " only in eu-west-1a and eu-west-1b",
-        fixes=("add-node",),
     ),
 }
 

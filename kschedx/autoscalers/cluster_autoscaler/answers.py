@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.words import format_count, join_names
-from kschedx.autoscalers.autoscaler import AddedNode
+from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup, node_groups
 from kschedx.autoscalers.cluster_autoscaler.next_node import NextNodes
 from kschedx.autoscalers.cluster_autoscaler.orchestrator import Orchestrator, Run
@@ -39,7 +39,7 @@ _MAX_PODS_TIMES_NODES: Final = 500_000
 Templates = Mapping[NodeGroup, Sequence[Template]]
 
 
-class NodeGroupAnswers:
+class NodeGroupAnswers(Autoscaler):
     """Predictions of what Cluster Autoscaler does for the pods of one cluster."""
 
     def __init__(self, cluster: ClusterView, scheduler: Scheduler) -> None:

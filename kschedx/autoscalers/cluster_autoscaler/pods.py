@@ -11,6 +11,7 @@ from typing import Final
 from kschedx.api.cluster_autoscaler import SCALE_UP_DELAY
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
+from kschedx.autoscalers.reasons import MaybeReason
 from kschedx.autoscalers.scale_up import IGNORES_DAEMON_PODS
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
@@ -29,7 +30,7 @@ class EqualPods(Record, eq=False):
     """Whether only the node itself decides if they fit it, so that their rules stay valid."""
 
 
-def why_ignored(pod: Pod) -> str:
+def why_ignored(pod: Pod) -> MaybeReason:
     """Return why the autoscaler ignores a waiting pod; empty if it considers the pod."""
     if is_one_per_node(pod):
         return IGNORES_DAEMON_PODS

@@ -11,7 +11,7 @@ each type has.
 from collections.abc import Callable, Collection, Iterable, Mapping
 
 from kschedx.api.caching import cached_for_recent
-from kschedx.api.karpenter import NodeClaim, NodePool
+from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import Node, NodeSpec, NodeStatus
 from kschedx.api.pod import Pod
@@ -45,6 +45,7 @@ from kschedx.autoscalers.karpenter.requirements import (
     of_selector,
 )
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.topology import Topology, untolerated_taints
 from kschedx.autoscalers.karpenter.volumes import ClaimsByDriver, merge_claims
 from kschedx.ecosystem.karpenter import (
@@ -59,6 +60,7 @@ from kschedx.ecosystem.karpenter import (
     REGISTERED,
     RESERVATION,
     RESERVED,
+    Provider,
     well_known,
 )
 
@@ -162,7 +164,7 @@ def template_requirements(node_pool: NodePool) -> dict[str, KarpenterRequirement
     owner = template.spec.node_class_ref
     labels = {
         **template.metadata.labels,
-        **PROVIDERS[owner.group].fixed_labels,
+        **PROVIDERS.get(owner.group, Provider()).fixed_labels,
         NODE_POOL: node_pool.name,
         f"{owner.group}/{owner.kind.lower()}": owner.name,
     }
@@ -364,7 +366,10 @@ def node_of(planned: PlannedNode, name: str) -> Node:
     labels |= _aliases(labels, planned.template.node_pool.provider)
     return Node(
         metadata=ObjectMeta(name=name, labels={**labels, HOSTNAME: name}),
-        spec=NodeSpec(taints=planned.template.node_pool.spec.template.spec.taints),
+        # Without a provider ID, later passes would not count the node against the limits.
+        spec=NodeSpec(
+            provider_id=name, taints=planned.template.node_pool.spec.template.spec.taints
+        ),
         status=NodeStatus(
             capacity=_quantities(machine.capacity), allocatable=_quantities(machine.allocatable)
         ),
@@ -388,18 +393,18 @@ def _aliases(labels: Mapping[str, str], provider: str) -> dict[str, str]:
     return aliases
 
 
-def node_of_claim(claim: NodeClaim) -> Node:
-    """Return the Ready node that the NodeClaim becomes once it has started."""
-    labels = {
-        **claim.metadata.labels,
-        HOSTNAME: claim.name,
-        REGISTERED: "true",
-        INITIALIZED: "true",
-    }
+def started_node(machine: StateNode) -> Node:
+    """Return the Ready node that a NodeClaim, or a node that is still starting, becomes."""
+    name = machine.node.name if machine.node is not None else machine.name
+    labels = {HOSTNAME: name, **machine.labels, REGISTERED: "true", INITIALIZED: "true"}
+    provider_id = machine.claim.status.provider_id if machine.claim is not None else ""
+    capacity = {key: value for key, value in machine.capacity.items() if key != room.NODES}
     return Node(
-        metadata=ObjectMeta(name=claim.name, labels=labels),
-        spec=NodeSpec(provider_id=claim.status.provider_id, taints=claim.spec.taints),
-        status=NodeStatus(capacity=claim.status.capacity, allocatable=claim.status.allocatable),
+        metadata=ObjectMeta(name=name, labels=labels),
+        spec=NodeSpec(provider_id=provider_id, taints=machine.taints),
+        status=NodeStatus(
+            capacity=_quantities(capacity), allocatable=_quantities(machine.allocatable)
+        ),
     )
 
 

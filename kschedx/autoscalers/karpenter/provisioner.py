@@ -100,6 +100,8 @@ class Plan(Record):
     refused: Mapping[str, NodePoolRefusals] = field(default_factory=dict)
     templates: Mapping[str, Template] = field(default_factory=dict)
     """The usable NodePools with the instance types that they allow, by name."""
+    left: Mapping[str, ResourceAmounts] = field(default_factory=dict)
+    """What the limits of each usable NodePool allow before the pass."""
     too_few_values: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """The labels whose minValues is not met, for each NodePool that is skipped for that."""
 
@@ -120,7 +122,7 @@ class Provisioner:
         settings: KarpenterSettings = KarpenterSettings(),  # noqa: B008 - immutable
     ) -> None:
         self.settings = settings
-        self._market = InstanceTypeFilter(machines)
+        self.market = InstanceTypeFilter(machines)
         self._nodes = ClusterState().nodes
         self._empty_nodes = ClusterState().nodes
         self._without_pods = cached_for_last(self._make_input_without_pods)
@@ -128,7 +130,7 @@ class Provisioner:
 
     def _make_templates(self, inputs: tuple[list[NodePool], list[Pod]]) -> Templates:
         relax_min_values = not self.settings.strict_min_values
-        return Templates(self._market, *inputs, relax_min_values=relax_min_values)
+        return Templates(self.market, *inputs, relax_min_values=relax_min_values)
 
     def plan(
         self,
@@ -176,9 +178,9 @@ class Provisioner:
         if not node_pools or not waiting:
             refused = {pod.key: NodePoolRefusals(overall=NO_NODE_POOLS) for pod in waiting}
             return replace(unplanned, refused=refused)
-        templates = self._templates((node_pools, daemon_pods_of(snapshot)))
+        templates = self._templates((_unlimited(node_pools), daemon_pods_of(snapshot)))
         start = _PassInput(snapshot, nodes, templates, waiting, _limits_left(node_pools, nodes))
-        run = _Pass(start, self._market, self.settings)
+        run = _Pass(start, self.market, self.settings)
         refused = run.solve(waiting, on_progress)
         return replace(
             unplanned,
@@ -189,6 +191,7 @@ class Provisioner:
             starting=tuple(node for node in nodes if not node.initialized),
             new=tuple(run.planned),
             refused=refused,
+            left=start.limits,
             templates={template.name: template for template in templates.usable},
         )
 
@@ -203,7 +206,7 @@ class Provisioner:
         alone = without_topology(pod)
         start = replace(self._without_pods(snapshot), waiting=[alone])
         request = request_of(alone, snapshot, self.settings)
-        refusal = _Pass(start, self._market, self.settings).try_pod(request)
+        refusal = _Pass(start, self.market, self.settings).try_pod(request)
         return refusal is None or _is_deferred(refusal)
 
     def _make_input_without_pods(self, snapshot: Snapshot) -> _PassInput:
@@ -211,8 +214,13 @@ class Provisioner:
         node_pools = candidates.sort_node_pools(p for p in pools if not candidates.skip_reason(p))
         nodes = self._empty_nodes(snapshot, ())
         starting = [node for node in nodes if not node.initialized]
-        templates = self._templates((node_pools, []))
+        templates = self._templates((_unlimited(node_pools), []))
         return _PassInput(snapshot, starting, templates, (), _limits_left(node_pools, nodes))
+
+
+def _unlimited(node_pools: Iterable[NodePool]) -> list[NodePool]:
+    """Return the NodePools without limits, so that a search for a limit reuses its templates."""
+    return [node_pool.with_limits({}) for node_pool in node_pools]
 
 
 def _limits_left(

@@ -1,4 +1,4 @@
-"""Plain explanations, with numbers, of why a NodePool creates no node for a pod.
+"""The one reason, with its numbers, why a NodePool creates no node for a pod.
 
 Karpenter's own messages are misleading if several checks fail at once. For example, one message
 lists three causes even if none of them applies.
@@ -7,9 +7,9 @@ lists three causes even if none of them applies.
 from collections.abc import Collection, Iterable
 from typing import Final
 
+from kschedx.api.karpenter import Amounts
 from kschedx.api.quantity import milli
 from kschedx.api.selectors import EXISTS, NodeSelectorRequirement, show_requirement
-from kschedx.api.words import agree, format_count, join_names
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import are_compatible, clash
 from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
@@ -29,45 +29,45 @@ from kschedx.autoscalers.karpenter.refusals import (
 from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, Requirements
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.ecosystem.karpenter import CAPACITY_TYPE, ZONE
 
 _MAX_COUNTS_SHOWN: Final = 3
+_WITHOUT_VALUES: Final[dict[type[NodePoolRefusal], Why]] = {
+    TooManyVolumes: Why.TOO_MANY_VOLUMES,
+    Clashes: Why.NO_PLACE,
+    Deferred: Why.RESERVATION_HELD,
+}
 
 
-def explain_refusal(refusal: NodePoolRefusal, template: Template, request: PodToProvision) -> str:
-    """Explain in one short sentence why the NodePool creates no node for the pod."""
+def reason_of(
+    refusal: NodePoolRefusal, template: Template, limits: Amounts, request: PodToProvision
+) -> Reason:
+    """Return why a NodePool with these limits creates no node for the pod."""
     match refusal:
         case Untolerated():
-            taints = join_names([str(taint) for taint in refusal.taints])
-            noun = agree(len(refusal.taints), "taint", "taints")
-            return f"the pod does not tolerate {noun} {taints}"
+            return Reason(Why.UNTOLERATED, (tuple(map(str, refusal.taints)),))
         case Incompatible():
-            where = "the volume needs" if refusal.of_volumes else "the pod requires"
-            return _labels(refusal.reason, where)
+            return _labels(refusal.reason, of_volumes=refusal.of_volumes)
+        case LimitReached(nodes=True):
+            return Reason(Why.NODE_LIMIT, (str(limits[room.NODES]),))
         case LimitReached():
-            if refusal.nodes:
-                return f"limits.nodes is {template.node_pool.spec.limits[room.NODES]}, all in use"
-            return _limit(refusal.left, template, template.machines, "the smallest type")
-        case TooManyVolumes():
-            return "no instance type can attach so many volumes"
+            return _limit(refusal.left, limits, template.machines, Why.LIMIT)
         case NoDomain():
             return _domains(refusal)
-        case Clashes():
-            return "its nodes can be in no place that the pod's topology rules allow"
         case NoInstanceType():
-            return _no_instance_type(refusal, template, request)
-        case Deferred():
-            return "its capacity reservation is full or held for another new node"
-        case _:
-            return str(refusal)
+            return _no_instance_type(refusal, template, limits, request)
+    why = _WITHOUT_VALUES.get(type(refusal))
+    return Reason(why) if why else Reason(Why.QUOTED, (str(refusal),))
 
 
-def _labels(reason: UnknownLabel | Clashes, subject: str) -> str:
+def _labels(reason: UnknownLabel | Clashes, *, of_volumes: bool = False) -> Reason:
     if isinstance(reason, UnknownLabel):
-        return f"{subject} label {reason.label}, which the NodePool does not define"
+        why = Why.VOLUME_LABEL_UNDEFINED if of_volumes else Why.POD_LABEL_UNDEFINED
+        return Reason(why, (reason.label,))
     first = reason.clashes[0]
-    wanted, offered = _condition(first.wanted), _condition(first.offered, operator="")
-    return f"{subject} {first.label} {wanted}, but the NodePool has {offered}"
+    values = first.label, _condition(first.wanted), _condition(first.offered, operator="")
+    return Reason(Why.VOLUME_LABEL_CLASH if of_volumes else Why.POD_LABEL_CLASH, values)
 
 
 def _condition(requirement: KarpenterRequirement, operator: str = "in ") -> str:
@@ -84,40 +84,32 @@ def _condition(requirement: KarpenterRequirement, operator: str = "in ") -> str:
 
 
 def _limit(
-    left: ResourceAmounts, template: Template, machines: Collection[ParsedInstanceType], which: str
-) -> str:
-    """Describe the NodePool limit that even the smallest type in `machines` would exceed.
-
-    An example is "limits.cpu is 10 with 8 in use, and the smallest type has 4". `which` supplies
-    the words "the smallest type". `left` holds the unused part of each limit.
-    """
-    limits = template.node_pool.spec.limits
+    left: ResourceAmounts, limits: Amounts, machines: Collection[ParsedInstanceType], why: Why
+) -> Reason:
+    """Return the limit of which too little is left even for the smallest type in `machines`."""
     for name, rest in sorted(left.items()):
         smallest = min(instance_type.capacity.get(name, 0) for instance_type in machines)
         if smallest > rest and not milli(limits[name]):
-            return f"limits.{name} is {limits[name]}, so it makes no nodes"
+            return Reason(Why.LIMIT_OF_ZERO, (name, str(limits[name])))
         if smallest > rest:
             used = room.format_amount(name, milli(limits[name]) - rest)
-            needed = room.format_amount(name, smallest)
-            return f"limits.{name} is {limits[name]} with {used} in use, and {which} has {needed}"
-    return "every instance type would exceed its limits"
+            return Reason(why, (name, str(limits[name]), used, room.format_amount(name, smallest)))
+    return Reason(Why.LIMITS)
 
 
-def _domains(refusal: NoDomain) -> str:
+def _domains(refusal: NoDomain) -> Reason:
     label = refusal.label.removeprefix("topology.kubernetes.io/")
-    counts = [f"{domain} has {count}" for domain, count in sorted(refusal.counts.items())]
-    shown = f": {join_names(counts)}" if 0 < len(counts) <= _MAX_COUNTS_SHOWN else ""
-    return f"{refusal.rule} allows no {label} that its nodes can have{shown}"
+    counts = tuple(Reason(Why.DOMAIN_HAS, each) for each in sorted(refusal.counts.items()))
+    shown = counts if len(counts) <= _MAX_COUNTS_SHOWN else ()
+    return Reason(Why.NO_DOMAIN, (refusal.rule, label, shown))
 
 
-def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodToProvision) -> str:
-    """Describe why no instance type suits the pod.
-
-    The types are filtered by labels, then by offerings, size and so on. The text describes the
-    first filter that leaves no type.
-    """
+def _no_instance_type(
+    refusal: NoInstanceType, template: Template, limits: Amounts, request: PodToProvision
+) -> Reason:
+    """Return the first filter that leaves no instance type: labels, offerings, size and so on."""
     if refusal.too_few_values:
-        return f"there is too little choice for minValues of {join_names(refusal.too_few_values)}"
+        return Reason(Why.TOO_FEW_VALUES, (refusal.too_few_values,))
     wanted = refusal.requirements
     suit = [
         instance_type
@@ -128,28 +120,30 @@ def _no_instance_type(refusal: NoInstanceType, template: Template, request: PodT
         return _unmet(wanted.values(), template.machines)
     sold = [instance_type for instance_type in suit if instance_type.has_offering(wanted)]
     if not sold:
-        return _describe_missing_offering(wanted, suit)
+        return _missing_offering(wanted, suit)
     groups = [group for group in template.daemons if not group.machines.isdisjoint(sold)]
     if all(group.ports.conflict(request.pod) for group in groups):
-        return "a DaemonSet uses the pod's host port on every new node"
+        return Reason(Why.HOST_PORT)
     large = [
         instance_type
         for instance_type in sold
         if room.fits(request.needs, instance_type.allocatable)
     ]
     if refusal.left and large:
-        return _limit(refusal.left, template, large, "the smallest type for the pod")
+        return _limit(refusal.left, limits, large, Why.LIMIT_FOR_POD)
     return _too_large(sold, template, request)
 
 
-def _unmet(wanted: Iterable[KarpenterRequirement], machines: Collection[ParsedInstanceType]) -> str:
-    """Describe the first requirement in `wanted` that none of the instance types meets."""
+def _unmet(
+    wanted: Iterable[KarpenterRequirement], machines: Collection[ParsedInstanceType]
+) -> Reason:
+    """Return the first requirement in `wanted` that none of the instance types meets."""
     for requirement in wanted:
         if all(clash(machine.requirements, {requirement.key: requirement}) for machine in machines):
             if requirement.key in (ZONE, CAPACITY_TYPE):
-                return _describe_missing_offering({requirement.key: requirement}, machines)
-            return f"no instance type has {_format_requirement(requirement)}"
-    return f"none of {format_count(len(machines), 'instance type')} has all labels"
+                return _missing_offering({requirement.key: requirement}, machines)
+            return Reason(Why.NO_TYPE_HAS, (_format_requirement(requirement),))
+    return Reason(Why.NO_TYPE_HAS_ALL, (len(machines),))
 
 
 def _format_requirement(requirement: KarpenterRequirement) -> str:
@@ -161,15 +155,9 @@ def _format_requirement(requirement: KarpenterRequirement) -> str:
     return show_requirement(NodeSelectorRequirement(requirement.key, requirement.operator, values))
 
 
-def _describe_missing_offering(
-    wanted: Requirements, machines: Collection[ParsedInstanceType]
-) -> str:
+def _missing_offering(wanted: Requirements, machines: Collection[ParsedInstanceType]) -> Reason:
     kinds = wanted[CAPACITY_TYPE].values if CAPACITY_TYPE in wanted else ()
     zones = wanted[ZONE].values if ZONE in wanted else frozenset()
-    kind = f"{join_names(sorted(kinds), 'or')} " if kinds else ""
-    text = f"there is no {kind}capacity for sale"
-    if not zones:
-        return text
     sold = {
         zone
         for machine in machines
@@ -177,14 +165,14 @@ def _describe_missing_offering(
         if ZONE in offering.requirements
         for zone in offering.requirements[ZONE].values
     }
-    only = f", only in {join_names(sorted(sold))}" if sold - zones else ""
-    return f"{text} in {join_names(sorted(zones), 'or')}{only}"
+    elsewhere = tuple(sorted(sold)) if zones and sold - zones else ()
+    return Reason(Why.NOT_FOR_SALE, (tuple(sorted(kinds)), tuple(sorted(zones)), elsewhere))
 
 
 def _too_large(
     machines: Collection[ParsedInstanceType], template: Template, request: PodToProvision
-) -> str:
-    """Describe which resource the pod needs more of than the largest instance type has."""
+) -> Reason:
+    """Return which resource the pod needs more of than the largest instance type has."""
     daemons = [group for group in template.daemons if not group.machines.isdisjoint(machines)]
     for name in sorted(request.needs):
         need = request.needs[name]
@@ -193,8 +181,8 @@ def _too_large(
         if need + taken <= largest:
             continue
         if not largest:
-            return f"none of its instance types is known to have {name}"
+            return Reason(Why.RESOURCE_UNKNOWN, (name,))
         asked, has = room.format_amount(name, need), room.format_amount(name, largest)
-        beside = f" and DaemonSets {room.format_amount(name, taken)}" if taken else ""
-        return f"the pod needs {asked} {name}{beside}, but the largest type has {has} for pods"
-    return "no instance type has enough of everything"
+        beside = room.format_amount(name, taken) if taken else ""
+        return Reason(Why.TOO_LARGE, (name, asked, beside, has))
+    return Reason(Why.TOO_LARGE_TOGETHER)

@@ -25,7 +25,7 @@ from kschedx.api.selectors import (
 from kschedx.ecosystem.karpenter import ALIASES, AZURE_DISK_ZONE, AZURE_NO_ZONE
 
 _AT_LEAST: Final = "Gte"
-_AT_MOST: Final = "Lte"
+AT_MOST: Final = "Lte"
 _MAX_VALUES_SHOWN: Final = 5
 
 
@@ -179,7 +179,7 @@ def requirement_of(item: NodeSelectorRequirement) -> KarpenterRequirement:
     if item.operator in (IN, DOES_NOT_EXIST):
         values = _normalize_values(item.key, item.values if item.operator == IN else ())
         return KarpenterRequirement(key, values, min_values=min_values)
-    if item.operator in (GREATER_THAN, LESS_THAN, _AT_LEAST, _AT_MOST):
+    if item.operator in (GREATER_THAN, LESS_THAN, _AT_LEAST, AT_MOST):
         return _bound_requirement(
             key, item.operator, parse_integer(item.values[0]) or 0, min_values
         )

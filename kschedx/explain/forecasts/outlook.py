@@ -68,6 +68,9 @@ def default_outlook(
         autoscaler = f"{scale_up.message if scale_up.adds else scale_up.headline}."
     no_preemption = no_preemption or why_no_preemption(evidence)
     if evidence.gets_new_node:
+        if promised and autoscaler and scale_up is not None and scale_up.node is not None:
+            which = "Already starting" if scale_up.node.starting else "The expected node"
+            autoscaler = f"{which}: {scale_up.new_node}."  # the promise has named the autoscaler
         sentences = [*(promised or ["Waiting may help."]), autoscaler, no_preemption]
     elif promised and outcome and outcome.best.placed and outcome.waiting > 1:
         sentences = [*promised, no_preemption, autoscaler]
@@ -92,7 +95,7 @@ def on_preemption(evidence: Evidence) -> Iterator[str]:
         yield "It needs no preemption."
     elif evidence.subject is None:
         if scale_up is not None and scale_up.node is not None:
-            yield f"In the replay, {scale_up.autoscaler} would add a node: {scale_up.node.message}."
+            yield f"In the replay, {scale_up.autoscaler} would add a node: {scale_up.new_node}."
         yield why_no_preemption(evidence)
 
 

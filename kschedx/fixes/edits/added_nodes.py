@@ -5,12 +5,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final, Self
 
 from kschedx.api.devices import ResourceSlice
-from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import Object
 from kschedx.api.node import Node, Taint
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, exact, show
-from kschedx.api.quantity import amount as amount_of
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, format_count, join_all
 from kschedx.cluster.claims import bound_volumes
@@ -316,17 +314,6 @@ class AddNode(Edit):
             )
         pool, added = words.home.all_pools.by_node[self.like], self.added_nodes(words)
         if added.pool and pool.autoscaler == KARPENTER:
-            item = words.cluster.snapshot.get(NodePool, pool.name)
-            like = words.cluster.nodes[self.like].node
-            limited = sorted(item.spec.limits.keys() & like.status.capacity.keys()) if item else ()
-            more = [
-                _amount(name, self.count * amount_of(name, like.status.capacity[name]))
-                for name in limited
-            ]
-            if more:
-                return (
-                    f"Karpenter manages that pool, so its limits need room for {join_all(more)}.",
-                )
             return (
                 "Karpenter manages that pool, so change its NodePool, or add the nodes outside it.",
             )

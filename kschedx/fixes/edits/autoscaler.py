@@ -1,16 +1,17 @@
 """Edits that let the autoscaler add a node."""
 
-from collections.abc import Mapping
-from typing import Any, ClassVar, Final
+from typing import ClassVar, Final
 
+from kschedx.api.json_patch import Operation, json_patch
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import join_names
+from kschedx.autoscalers.shortfalls import MoreValues
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import compact_json, kubectl
-from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Step
+from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Step, Wording
 from kschedx.fixes.edits.queues import merge_patch
 
 _NODE_POOL: Final = "nodepool.karpenter.sh"
@@ -43,17 +44,17 @@ class NodePoolEdit(AutoscalerEdit):
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
         raise NotImplementedError
 
-    def command(self, node_pool: NodePool) -> str:
-        raise NotImplementedError
-
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
         node_pool = cluster.snapshot.all(NodePool)[self.node_pool]
         return cluster.with_objects([self.apply_to_node_pool(node_pool)])
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        node_pool = cluster.snapshot.all(NodePool)[self.node_pool]
-        target = ObjectIdentity.of(node_pool)
-        return Step(self.code, self.message, target, command=self.command(node_pool))
+        before = cluster.snapshot.all(NodePool)[self.node_pool]
+        patch = json_patch(before, self.apply_to_node_pool(before))
+        return Step(self.code, self.message, ObjectIdentity.of(before), patch, self.command(patch))
+
+    def command(self, patch: tuple[Operation, ...]) -> str:
+        raise NotImplementedError
 
 
 class RaiseNodePoolLimit(NodePoolEdit):
@@ -67,41 +68,45 @@ class RaiseNodePoolLimit(NodePoolEdit):
     def change(self) -> str:
         return f"raise {join_names([f'limits.{name} to {value}' for name, value in self.limits])}"
 
-    def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
-        limits = {**node_pool.spec.limits, **dict(self.limits)}
-        return replace(node_pool, spec=replace(node_pool.spec, limits=limits))
+    def describe(self, words: Wording) -> str:
+        now = words.cluster.snapshot.all(NodePool)[self.node_pool].spec.limits
+        (name, value), *others = self.limits
+        more = "".join(f", and limits.{key} from {now[key]} to {new}" for key, new in others)
+        return f"raise limits.{name} of NodePool {self.node_pool} from {now[name]} to {value}{more}"
 
-    def command(self, node_pool: NodePool) -> str:
+    def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
+        return node_pool.with_limits({**node_pool.spec.limits, **dict(self.limits)})
+
+    def command(self, patch: tuple[Operation, ...]) -> str:
         return merge_patch(_NODE_POOL, self.node_pool, "", {"limits": dict(self.limits)})
 
 
-class AllowCapacityType(NodePoolEdit):
-    """An edit that lets a NodePool use another capacity type, such as on-demand."""
+class AllowValues(NodePoolEdit):
+    """An edit that lets one requirement of a NodePool allow more, such as a zone or a size."""
 
-    code: ClassVar[str] = "allow-capacity-type"
-    capacity_type: str
-    place: int
-    """Index of the capacity type requirement among the NodePool's requirements."""
+    code: ClassVar[str] = "widen-node-pool-requirement"
+    more: MoreValues
 
     @property
     def change(self) -> str:
-        return f"allow {self.capacity_type} machines"
+        return f"allow {self.more.label.rpartition('/')[2]} {join_names(self.more.added)}"
 
     def apply_to_node_pool(self, node_pool: NodePool) -> NodePool:
-        template = node_pool.spec.template
-        requirements = list(template.spec.requirements)
-        before = requirements[self.place]
-        requirements[self.place] = replace(before, values=(*before.values, self.capacity_type))
-        spec = replace(template.spec, requirements=tuple(requirements))
-        changed = replace(node_pool.spec, template=replace(template, spec=spec))
-        return replace(node_pool, spec=changed)
+        requirements, place = list(node_pool.requirements), self.more.place
+        requirements[place] = replace(requirements[place], values=self.more.values)
+        return node_pool.with_requirements(*requirements)
 
-    def command(self, node_pool: NodePool) -> str:
-        requirement = node_pool.spec.template.spec.requirements[self.place]
-        path = f"/spec/template/spec/requirements/{self.place}"
-        patch: list[Mapping[str, Any]] = [
-            {"op": "test", "path": f"{path}/key", "value": requirement.key},
-            {"op": "add", "path": f"{path}/values/-", "value": self.capacity_type},
-        ]
-        body = compact_json(patch)
+    def command(self, patch: tuple[Operation, ...]) -> str:
+        path = f"/spec/template/spec/requirements/{self.more.place}/key"
+        body = compact_json([{"op": "test", "path": path, "value": self.more.label}, *patch])
         return kubectl("patch", _NODE_POOL, self.node_pool, "--type=json", "-p", body)
+
+
+class AllowCapacityType(AllowValues):
+    """An edit that lets a NodePool use another capacity type, such as on-demand."""
+
+    code: ClassVar[str] = "allow-capacity-type"
+
+    @property
+    def change(self) -> str:
+        return f"allow {join_names(self.more.added)} machines"

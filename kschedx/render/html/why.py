@@ -5,8 +5,8 @@ from typing import Final
 
 from kschedx.api.quantity import show
 from kschedx.api.words import few_names, format_count, join_names
-from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.clock import format_roughly
+from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.rejections.node_report import PodOnNode
@@ -198,7 +198,7 @@ def _render_recorded(recorded: RecordedMessage) -> Markup:
     )
 
 
-def _scale_up(scale_up: ScaleUp, level: int) -> Markup:
+def _scale_up(scale_up: ScaleUpReport, level: int) -> Markup:
     """Render whether the autoscaler would add a node, or why it cannot use each group."""
     rows = [(each.name, each.reason, each.remedy) for each in scale_up.answers]
     columns = [scale_up.groups, "why not", "what would help"]

@@ -8,7 +8,7 @@ from rich.text import Text
 
 from kschedx.api.quantity import show
 from kschedx.api.words import Paragraph, agree, format_count, join_names
-from kschedx.autoscalers.scale_up import ScaleUp
+from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.explain.rejections.blockers import Blocker, Combination
@@ -75,7 +75,7 @@ def _write_causes(page: Page, explanation: Explanation) -> None:
         _write_scale_up(page, explanation.scale_up)
 
 
-def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
+def _write_scale_up(page: Page, scale_up: ScaleUpReport) -> None:
     """Write the section on the autoscaler, with as many node groups as its lines allow."""
     count = min(len(scale_up.answers), _MAX_SCALE_UP_LINES)
     while count > 1:
@@ -87,7 +87,7 @@ def _write_scale_up(page: Page, scale_up: ScaleUp) -> None:
     _write_groups(page, scale_up, count)
 
 
-def _write_groups(page: Page, scale_up: ScaleUp, count: int) -> None:
+def _write_groups(page: Page, scale_up: ScaleUpReport, count: int) -> None:
     """Write whether the autoscaler adds a node, and why it cannot use `count` of its groups."""
     page.block([("Autoscaler", scale_up.message)])
     shown = scale_up.answers[:count]

@@ -14,6 +14,7 @@ from kschedx.cluster.clock import Seconds
 from kschedx.cluster.operators import operator_of
 from kschedx.cluster.ownership import KRUISE_DAEMON_SET, Owner, is_one_per_node
 from kschedx.cluster.readiness import WorkloadReadiness
+from kschedx.explain.autoscaling.simulated import not_checked_in
 from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
 from kschedx.scenarios.drain.local_data import lost_claims
 from kschedx.scenarios.drain.maintenance import NodeStep, SimulatedMaintenance
@@ -109,7 +110,7 @@ class _Description:
             timeline=tuple(self._timeline()),
             not_checked=self._unsimulated_waits()
             or self._missing_kinds()
-            or tuple(f"{key}: {why}" for key, why in sorted(self.world.not_checked.items())),
+            or tuple(f"{key}: {why}" for key, why in sorted(not_checked_in(self.world).items())),
             lost_claims=lost_claims(simulated),
         )
 
@@ -151,7 +152,7 @@ class _Description:
             owner = event.workload
             if event.code == "deleted" and owner is not None and not self.world.simulates(owner):
                 missing.update(dict.fromkeys(index.of(event.pod.pod), _why_not_simulated(owner)))
-        for key, why in self.world.not_checked.items():
+        for key, why in not_checked_in(self.world).items():
             if key in self.world.store.pods:
                 pod = self.world.store.pods[key].pod
                 missing.update(dict.fromkeys(index.of(pod), f"{key} is not checked: {why}"))
@@ -266,7 +267,7 @@ class _Description:
         world = self.world
         outcome = EndState(world, workload, world.initial, self.simulated.anyway, events).outcome()
         pending = [live.key for live in self._left_pending if self._workload(live) == workload]
-        doubt = next(filter(None, map(world.not_checked.get, reversed(pending))), "")
+        doubt = next(filter(None, map(not_checked_in(world).get, reversed(pending))), "")
         not_checked = doubt or self.not_simulated.get(workload, "")
         return replace(outcome, pending=() if doubt else tuple(pending), not_checked=not_checked)
 

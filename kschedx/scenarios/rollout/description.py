@@ -14,6 +14,7 @@ from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
+from kschedx.explain.autoscaling.simulated import not_checked_in, why_no_node
 from kschedx.scenarios.rollout.report import (
     RolloutOutcome,
     RolloutRun,
@@ -22,7 +23,6 @@ from kschedx.scenarios.rollout.report import (
     Wait,
 )
 from kschedx.scenarios.story import broken_budgets, victims_of
-from kschedx.simulate.autoscaler import why_no_node
 from kschedx.simulate.end_state import EndState
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.initial_state import InitialState
@@ -154,7 +154,7 @@ class _Description:
             refusals=tuple(rollout.refusals) if stuck else (),
             notes=tuple(filter(None, notes)),
             not_checked=tuple(
-                f"{key}: {why}" for key, why in sorted(self.world.not_checked.items())
+                f"{key}: {why}" for key, why in sorted(not_checked_in(self.world).items())
             ),
         )
 
@@ -222,7 +222,7 @@ class _Description:
         if not rollout.world.settled:
             return "the simulation never settles: the same events repeat"
         if self.world.not_checked:
-            key, why = min(self.world.not_checked.items())
+            key, why = min(not_checked_in(self.world).items())
             return f"{self._name(key)} could not be decided: {why}"
         if rollout.unsimulated_pods:
             return f"only {len(rollout.pods)} of its {rollout.wanted} pods were simulated"

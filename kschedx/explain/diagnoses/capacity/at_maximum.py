@@ -9,7 +9,7 @@ from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
 from kschedx.api.record import Record, replace
-from kschedx.autoscalers.scale_up import Obstacle, ScaleUp
+from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_kinds import has_addresses_for
 from kschedx.cluster.node_view import NodeView
@@ -17,6 +17,7 @@ from kschedx.cluster.ownership import is_one_per_node, workload_kind
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.ecosystem.node_kinds import MORE_SLOTS
 from kschedx.engine.causes.room import TooManyPods
+from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
     about_nodes,
@@ -232,18 +233,13 @@ class AutoscalerHeldBack(LacksRoom):
         nodes = lacking_nodes(evidence)
         if shortage.too_small:
             nodes = about_nodes(evidence, "is too small", "are too small")
-        return f"{'no usable node has room' if shortage.others else nodes}, and {self._trouble}"
+        nodes = "no usable node has room" if shortage.others else nodes
+        return f"{nodes}, and {_scale_up(evidence).held_back}"
 
     def shared_reason(self, evidence: Evidence) -> str:
         pools = evidence.home.name(shortage_of(evidence).nodes)
-        return f"needs a new node{f' of {pools}' if pools else ''}, and {self._trouble}"
-
-    @property
-    def _trouble(self) -> str:
-        if self.obstacle == Obstacle.NOT_READY:
-            return f"{self.autoscaler} holds back an unready node group"
-        at_limit = self.obstacle == Obstacle.LIMIT
-        return f"{self.autoscaler} {'is at its limit' if at_limit else 'cannot get a new node'}"
+        node = f"a new node of {pools}" if pools else "a new node"
+        return f"needs {node}, and {_scale_up(evidence).held_back}"
 
     def sentences(self, shortage: Shortage, evidence: Evidence) -> Iterator[str]:
         yield f"{_scale_up(evidence).headline}."
@@ -291,6 +287,6 @@ def _common_group(evidence: Evidence) -> str:
     return pool.name if pool.is_labelled and not others else ""
 
 
-def _scale_up(evidence: Evidence) -> ScaleUp:
+def _scale_up(evidence: Evidence) -> ScaleUpReport:
     assert evidence.scale_up is not None
     return evidence.scale_up

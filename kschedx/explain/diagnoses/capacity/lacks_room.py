@@ -240,8 +240,7 @@ class LacksRoom(Diagnosis):
             return f"{lack}, and no autoscaled {scale_up.groups} suits it"
         if not scale_up.adds:
             return lack
-        verb = scale_up.node.verb if scale_up.node is not None else "is adding"
-        return f"{lack}, but {scale_up.autoscaler} {verb} a node"
+        return f"{lack}, but {scale_up.autoscaler} {scale_up.verb} a node"
 
     def names_node_cause(self, evidence: Evidence) -> bool:
         return self.resource == PODS

@@ -1,0 +1,236 @@
+"""The forecast of an autoscaler, corrected by its events and by the time that has passed.
+
+Cluster Autoscaler's events do not name the group that is at its maximum. Such an event counts only
+if it cannot be about another pool.
+"""
+
+from collections.abc import Sequence
+from typing import Final
+
+from kschedx.api.karpenter import NodeClaim, NodePool
+from kschedx.api.lazy_regex import lazy_compile
+from kschedx.api.node import Node
+from kschedx.api.record import replace
+from kschedx.api.words import join_names, noun_and_names
+from kschedx.autoscalers.scale_up import Obstacle, ScaleUp
+from kschedx.cluster.clock import age_of, format_age, format_duration
+from kschedx.cluster.events import Reported, events_of, later_group_failures
+from kschedx.cluster.home import Home
+from kschedx.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS
+from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.event_phrases import (
+    KARPENTER_COMPONENTS,
+    NO_CAPACITY,
+    NOMINATED,
+    Meaning,
+    unsuitable_groups,
+)
+from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
+from kschedx.explain.autoscaling.own_parts import MISMATCHES, of_node_groups, of_node_pools
+from kschedx.explain.autoscaling.report import ScaleUpEvent, ScaleUpReport
+
+_ADDING: Final = ("TriggeredScaleUp", NOMINATED)
+_FAILED: Final = (
+    "FailedScaleUp",
+    "FailedToScaleUpGroup",
+    "ScaleUpFailed",
+    "ScaleUpTimedOut",
+    NO_CAPACITY,
+)
+_DECLINED: Final = ("NotTriggerScaleUp", "FailedScheduling")
+_OF_KARPENTER: Final = (NOMINATED, "FailedScheduling", NO_CAPACITY)
+_OBSTACLES: Final = {
+    Meaning.QUOTA: Obstacle.QUOTA,
+    Meaning.OUT_OF_STOCK: Obstacle.NO_MACHINE,
+    Meaning.NO_IP_ADDRESS: Obstacle.FAULT,
+    Meaning.BACKOFF: Obstacle.FAULT,
+    Meaning.GROUP_NOT_READY: Obstacle.NOT_READY,
+    Meaning.MAX_SIZE: Obstacle.LIMIT,
+    Meaning.CLUSTER_LIMIT: Obstacle.LIMIT,
+}
+_TAINT: Final = lazy_compile(
+    r"taint \{([\w./-]+): ?([\w.-]*)\}|did not tolerate (?:taint \(taint=)?([\w./-]+)=?([\w.-]*):No"
+)
+"""A taint's key and value, as Cluster Autoscaler or Karpenter writes them."""
+
+
+def with_events(forecast: ScaleUp | None, home: Home, waited: int | None) -> ScaleUpReport | None:
+    """Return the predicted scale-up, corrected by the autoscaler's newest event and the clock."""
+    pod, cluster = home.pod, home.cluster
+    events = [
+        event
+        for event in events_of(cluster.snapshot, pod, *_ADDING, *_FAILED, *_DECLINED)
+        if event.reason not in _OF_KARPENTER or event.component in KARPENTER_COMPONENTS
+    ]
+    if not events or cluster.snapshot.has_what_if_changes:
+        return _with_clock(forecast, cluster, waited or 0) if forecast else None
+    report = _corrected(forecast, events, home, waited or 0)
+    told = (event.source for event in events if _author(event) == report.autoscaler == KARPENTER)
+    return replace(report, told=tuple(told) if forecast else ())
+
+
+def _corrected(
+    forecast: ScaleUp | None, events: Sequence[Reported], home: Home, waited: int
+) -> ScaleUpReport:
+    cluster = home.cluster
+    # With two autoscalers, one keeps declining the pods that the other one serves.
+    newest = {_author(event): event for event in reversed(events)}
+    latest = next(
+        (reported for reported in newest.values() if reported.reason in _ADDING), events[0]
+    )
+    if latest.phrase(Meaning.BACKOFF, Meaning.GROUP_NOT_READY):
+        latest = next((reported for reported in events if reported.reason in _FAILED), latest)
+    latest = next(later_group_failures(latest, cluster.snapshot), latest)
+    author, event = _author(latest), _read(latest, forecast, cluster)
+    if event.adds and not (forecast and forecast.node and forecast.node.starting):
+        event = _if_repeated(
+            event, [each for each in events if each.reason == event.reason], cluster
+        )
+    if author == CLUSTER_AUTOSCALER and _may_mean_other_pools(event, forecast, home):
+        if forecast is not None and forecast.reported and forecast.autoscaler == author:
+            note = (
+                f"{author} {event.message}, which is true of a node group that the pod cannot use"
+            )
+            return ScaleUpReport(forecast, remarks=(note,))
+        message = f"{event.message}, but not of which node group"
+        event = replace(
+            event, message=message, obstacle=None, may_be_limit=event.obstacle is Obstacle.LIMIT
+        )
+    retries = event.obstacle not in (None, Obstacle.LIMIT)
+    if forecast is None or forecast.autoscaler != author:
+        if forecast is not None and forecast.adds is not False and not event.adds:
+            return _with_clock(forecast, cluster, waited)
+        groups = "NodePool" if author == KARPENTER else "node group"
+        return ScaleUpReport(ScaleUp(author, groups, retries=retries), event)
+    if event.adds:
+        says_more = bool(forecast.adds or forecast.trouble or forecast.retries)
+    else:
+        refuses = forecast.adds is False or bool(forecast.trouble)
+        says_more = refuses and (event.obstacle in (None, forecast.obstacle) or event.is_repeated)
+    if says_more:  # Karpenter keeps nominating a NodeClaim that never joins
+        return replace(_with_clock(forecast, cluster, 0), remarks=(f"{author} {event.message}",))
+    return ScaleUpReport(replace(forecast, node=None, trouble="", retries=retries), event)
+
+
+def _if_repeated(
+    event: ScaleUpEvent, promises: Sequence[Reported], cluster: ClusterView
+) -> ScaleUpEvent:
+    """Return the event as a failure if the autoscaler has long been announcing a node."""
+    times = sum(each.times for each in promises)
+    age = max(age_of(each.first_seen_at, cluster.calendar) or 0 for each in promises)
+    if times == 1 or age <= GIVE_UP_SECONDS:
+        return event
+    message = f"has announced a node {times} times in {format_age(age)}, but the pod has got none"
+    return ScaleUpEvent(
+        event.reason, message, adds=False, obstacle=Obstacle.FAULT, is_repeated=True
+    )
+
+
+def _may_mean_other_pools(event: ScaleUpEvent, forecast: ScaleUp | None, home: Home) -> bool:
+    """Return whether the event's obstacle may be that of a node group which the pod cannot use.
+
+    Cluster Autoscaler counts the groups that it skips before it checks which of them suit the pod.
+    """
+    if event.reason not in _DECLINED or event.obstacle is None or event.is_cluster_limit:
+        return False
+    if forecast is not None and forecast.autoscaler == CLUSTER_AUTOSCALER and forecast.reported:
+        is_explained = forecast.adds is False and forecast.obstacle is None
+        at_limit = Obstacle.LIMIT in forecast.other_obstacles
+        others = (
+            at_limit
+            if event.obstacle is Obstacle.LIMIT
+            else forecast.other_obstacles - {Obstacle.LIMIT}
+        )
+        return is_explained and bool(others)
+    labelled = [pool for pool in home.all_pools.items if pool.is_labelled]
+    is_open = [not home.open_nodes.isdisjoint(pool.nodes) for pool in labelled]
+    return any(is_open) and is_open.count(False) > event.unsuitable_groups
+
+
+def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUpReport:
+    """Add a doubt to the forecast if the new node should have been created or joined long ago."""
+    node, snapshot = forecast.node, cluster.snapshot
+    if node is None or not forecast.adds:
+        return ScaleUpReport(forecast)
+    if node.starting and not node.source:  # Cluster Autoscaler itself gives up on a late node
+        return ScaleUpReport(forecast)
+    waited -= node.delay_seconds
+    kinds = (NodeClaim, Node) if node.starting else (NodePool,)
+    start = next(filter(None, (snapshot.get(kind, node.source) for kind in kinds)), None)
+    begun = cluster.calendar.seconds(start.metadata.creation_timestamp) if start else None
+    if begun is not None:
+        waited = -begun if node.starting else min(waited, -begun)
+    if waited <= (GIVE_UP_SECONDS if node.starting else RETRY_SECONDS):
+        return ScaleUpReport(forecast)
+    trouble = f"{'it has not' if node.starting else 'none has'} joined in {format_age(waited)}"
+    return ScaleUpReport(replace(forecast, trouble=trouble), overdue=not node.starting)
+
+
+def _author(event: Reported) -> str:
+    return KARPENTER if event.reason in _OF_KARPENTER else CLUSTER_AUTOSCALER
+
+
+def _read(event: Reported, forecast: ScaleUp | None, cluster: ClusterView) -> ScaleUpEvent:
+    """Summarize an autoscaler's event in a phrase such as "has failed to add a node".
+
+    The event is classified only by its `reason` field and by well-known phrases in its message,
+    because a saved snapshot drops the rest of the message.
+    """
+    if event.reason in _ADDING:
+        age = -(cluster.calendar.seconds(event.seen_at) or 0)
+        if age <= GIVE_UP_SECONDS:
+            return ScaleUpEvent(event.reason, "reports that it is adding a node", adds=True)
+        message = f"began to add a node {format_duration(age)} ago, but none has taken the pod"
+        return ScaleUpEvent(event.reason, message, adds=False, obstacle=Obstacle.FAULT)
+    unsuitable = sum(event.phrase(meaning) is not None for meaning in MISMATCHES)
+    unsuitable = max(unsuitable, unsuitable_groups(event.text))
+    event = _own_part(event, forecast) if event.reason in _DECLINED else event
+    phrases = [phrase for meaning in _OBSTACLES if (phrase := event.phrase(meaning))]
+    obstacle = _OBSTACLES[phrases[0].meaning] if phrases else None
+    if event.reason in _FAILED:
+        message, obstacle = (
+            "has failed to add a node",
+            obstacle or (Obstacle.NO_MACHINE if event.reason == NO_CAPACITY else Obstacle.FAULT),
+        )
+    else:
+        message = "has declined to add a node"
+    # Each node group has its own reason. One that is held back matters more than unsuitable ones.
+    parts = [part for meaning, part in MISMATCHES.items() if event.phrase(meaning)]
+    mismatch = "" if obstacle else join_names(parts)
+    if obstacle is Obstacle.QUOTA:
+        message += ": a quota of the cloud is exceeded"
+    elif phrases:
+        quote = phrases[0].text.replace('"', "'")
+        message += f': its event says "{quote}"'
+    elif mismatch and _author(event) != KARPENTER:
+        message += f": no node group suits the pod's {mismatch}"
+    elif event.is_verbatim and (quote := event.quote.replace('"', "'").partition(";")[0]):
+        message += f': "{quote}"'
+    elif event.phrases:
+        message += f': its event says "{event.phrases[0].text}"'
+    else:
+        message += f" (event {event.reason})"
+    only_taints = mismatch == MISMATCHES[Meaning.TAINT_MISMATCH]
+    return ScaleUpEvent(
+        event.reason,
+        message,
+        adds=False,
+        obstacle=obstacle,
+        mismatch=mismatch,
+        taint=_name_taints(event) if only_taints else "",
+        names_taint=_TAINT.search(event.text) is not None,
+        unsuitable_groups=unsuitable,
+        is_cluster_limit=bool(phrases) and phrases[0].meaning is Meaning.CLUSTER_LIMIT,
+    )
+
+
+def _own_part(event: Reported, forecast: ScaleUp | None) -> Reported:
+    if _author(event) != KARPENTER:
+        return of_node_groups(event)
+    return event if forecast is None else of_node_pools(event, forecast)
+
+
+def _name_taints(event: Reported) -> str:
+    """Return words such as "the taint gpu=true", or "a taint" if the event names none."""
+    names = sorted({"=".join(filter(None, found)) for found in _TAINT.findall(event.text)})
+    return f"the {noun_and_names('taint', names)}" if names else "a taint"

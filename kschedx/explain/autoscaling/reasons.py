@@ -1,0 +1,105 @@
+"""The words for the reasons why an autoscaler adds no node, each as a clause."""
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+from kschedx.api.words import format_count, join_names, noun_and_names
+from kschedx.autoscalers.reasons import MaybeReason, Reason, Why
+from kschedx.ecosystem.karpenter import NODE_POOL
+
+
+def in_words(reason: MaybeReason) -> str:
+    """Return the reason as a clause, such as "it is being deleted"."""
+    if isinstance(reason, str):
+        return reason
+    words, values = _WORDS[reason.why], map(_value, reason.values)
+    return words.format(*values) if isinstance(words, str) else words(*values)
+
+
+def _value(value: object) -> object:
+    if isinstance(value, tuple):
+        return [_value(each) for each in value]
+    return in_words(value) if isinstance(value, Reason) else value
+
+
+def _optional(template: str, value: object) -> str:
+    """Return the template with the value; empty without a value."""
+    return template.format(value) if value else ""
+
+
+def _not_for_sale(kinds: Sequence[str], zones: Sequence[str], offered: Sequence[str]) -> str:
+    text = f"there is no {_optional('{} ', join_names(kinds, 'or'))}capacity for sale"
+    where = _optional(" in {}", join_names(zones, "or"))
+    return f"{text}{where}{_optional(', only in {}', join_names(offered))}"
+
+
+def _sold_out(kinds: Sequence[str], launches: int, error: str) -> str:
+    kind = f"{kinds[0]} " if len(kinds) == 1 else ""
+    quote = _optional(' ("{}")', error)
+    return f"the cloud has refused its last {launches} {kind}launches{quote}"
+
+
+_IN_USE: Final = "limits.{} is {} with {} in use, and the smallest type"
+_WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
+    Why.QUOTED: "{}",
+    Why.DAEMON_POD: "it leaves pods of DaemonSets and static pods alone",
+    Why.AWAITS_PREEMPTION: "the pod waits for a preemption",
+    Why.AVOIDS_KARPENTER: f"it ignores pods that require or prefer nodes without {NODE_POOL}",
+    Why.INVALID_POD: "it ignores the pod: {}",
+    Why.EXPECTED_ON: "it expects the pod to fit {}, where the scheduler rejects it",
+    Why.POOL_NOT_READ: "it was not read",
+    Why.KIND_NOT_READ: "the snapshot contains no {} objects",
+    Why.ZONES_NOT_READ: "its zones are not known, since {} {} was not read",
+    Why.OTHER_PROVIDER: lambda group: (
+        f"kschedx does not know its provider{_optional(', {}', group)}"
+    ),
+    Why.STATIC: "it keeps a fixed number of nodes",
+    Why.BEING_DELETED: "it is being deleted",
+    Why.NO_KNOWN_TYPES: "no instance type is known for it",
+    Why.ALL_TYPES_FILTERED_OUT: "its requirements leave no instance type for sale",
+    Why.TOO_FEW_VALUES: lambda keys: (
+        f"there is too little choice for minValues of {join_names(keys)}"
+    ),
+    Why.NOT_READY: lambda state: f"it is not ready{_optional(' ({})', state)}",
+    Why.ONCE_READY: "{}, and would take the pod once it is ready",
+    Why.UNTOLERATED: lambda taints: f"the pod does not tolerate {noun_and_names('taint', taints)}",
+    Why.POD_LABEL_UNDEFINED: "the pod requires label {}, which the NodePool does not define",
+    Why.VOLUME_LABEL_UNDEFINED: "the volume needs label {}, which the NodePool does not define",
+    Why.POD_LABEL_CLASH: "the pod requires {} {}, but the NodePool has {}",
+    Why.VOLUME_LABEL_CLASH: "the volume needs {} {}, but the NodePool has {}",
+    Why.NODE_LIMIT: "limits.nodes is {}, all in use",
+    Why.LIMIT_OF_ZERO: "limits.{} is {}, so it makes no nodes",
+    Why.LIMIT: _IN_USE + " has {}",
+    Why.LIMIT_FOR_POD: _IN_USE + " for the pod has {}",
+    Why.LIMITS: "every instance type would exceed its limits",
+    Why.TOO_MANY_VOLUMES: "no instance type can attach so many volumes",
+    Why.NO_DOMAIN: lambda rule, label, counts: (
+        f"{rule} allows no {label} that its nodes can have{_optional(': {}', join_names(counts))}"
+    ),
+    Why.DOMAIN_HAS: "{} has {}",
+    Why.NO_PLACE: "its nodes can be in no place that the pod's topology rules allow",
+    Why.RESERVATION_HELD: "its capacity reservation is full or held for another new node",
+    Why.HOST_PORT: "a DaemonSet uses the pod's host port on every new node",
+    Why.NO_TYPE_HAS: "no instance type has {}",
+    Why.NO_TYPE_HAS_ALL: lambda n: f"none of {format_count(n, 'instance type')} has all labels",
+    Why.NOT_FOR_SALE: _not_for_sale,
+    Why.RESOURCE_UNKNOWN: "none of its instance types is known to have {}",
+    Why.TOO_LARGE: lambda resource, asked, daemons, largest: (
+        f"the pod needs {asked} {resource}{_optional(' and DaemonSets {}', daemons)}, "
+        f"but the largest type has {largest} for pods"
+    ),
+    Why.TOO_LARGE_TOGETHER: "no instance type has enough of everything",
+    Why.SOLD_OUT: _sold_out,
+    Why.LAUNCHES_FAILED: lambda pool, error: (
+        f"the last launches of NodePool {pool} failed{_optional(': {}', error)}"
+    ),
+    Why.NEVER_JOINED: "the last machines of NodePool {} never joined the cluster",
+    Why.SCHEDULER_REJECTS: "the scheduler would not put the pod on it: {}",
+    Why.TYPES_FROM: "instance types: {}",
+    Why.AWAITS_LAUNCH: (
+        "Karpenter makes no other node until the cloud has answered for its newest NodeClaim"
+    ),
+    Why.MISLEADING_EVENT: (
+        "Karpenter's own event lists three possible causes; the one above is the true one"
+    ),
+}

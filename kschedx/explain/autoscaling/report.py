@@ -1,0 +1,259 @@
+"""What an autoscaler does about a pod, in words. It is published as `scaleUp`."""
+
+from collections.abc import Mapping
+from typing import TYPE_CHECKING, Final
+
+from kschedx.api.published import Hidden, published
+from kschedx.api.record import Record, field, replace
+from kschedx.api.words import format_count
+from kschedx.autoscalers.reasons import Reason, Why
+from kschedx.autoscalers.scale_up import OTHERS, GroupAnswer, NewNode, Obstacle, ScaleUp
+from kschedx.cluster.clock import format_age
+from kschedx.cluster.statements import Origin
+from kschedx.explain.autoscaling.reasons import in_words
+
+if TYPE_CHECKING:
+    from kschedx.fixes.fix import Fixes
+
+_HELD_BACK: Final[Mapping[Obstacle | None, str]] = {
+    Obstacle.LIMIT: "is at its limit",
+    Obstacle.NOT_READY: "holds back an unready node group",
+}
+
+
+class ScaleUpEvent(Record):
+    """The newest event of an autoscaler on the pod."""
+
+    reason: str
+    """The event's reason, such as "NotTriggerScaleUp"."""
+    message: str
+    """What the event says that the autoscaler did, such as "has failed to add a node"."""
+    adds: bool
+    """Whether the event says that a node is on its way."""
+    obstacle: Hidden[Obstacle | None] = None
+    mismatch: Hidden[str] = ""
+    """The pod's requirements that no node group meets, such as "volume and node selector"."""
+    taint: Hidden[str] = ""
+    """Words such as "the taint gpu=true" or "a taint", if taints are the only reason to decline."""
+    names_taint: Hidden[bool] = False
+    """Whether the event says which taint that is."""
+    is_cluster_limit: Hidden[bool] = False
+    """Whether the obstacle is a limit that no node group's size lifts."""
+    unsuitable_groups: Hidden[int] = 0
+    """The number of node groups that the event says do not suit the pod, or a lower limit."""
+    may_be_limit: Hidden[bool] = False
+    """Whether the event names a maximum, and nothing shows that it is that of the pod's pool."""
+    is_repeated: Hidden[bool] = False
+    """Whether the event is a promise that the autoscaler has made again and again."""
+
+
+class GroupReport(Record):
+    """The autoscaler's result for the pod in one NodePool or node group."""
+
+    name: str
+    reason: str
+    """The reason why this group adds no node for the pod; empty if it adds one."""
+    decided: bool
+    """Whether the snapshot has enough information about the group to decide."""
+    remedy: str
+    """A change, verified by simulation, that makes the group add a node; empty if none is known."""
+
+
+class ScaleUpReport(Record):
+    """The expected reaction of the cluster's autoscaler to a pod that fits no node."""
+
+    forecast: Hidden[ScaleUp]
+    event: ScaleUpEvent | None = None
+    """The autoscaler's event on the pod, if it corrects or adds to the prediction; else null."""
+    overdue: Hidden[bool] = False
+    """Whether the autoscaler should have begun to add `node` long ago."""
+    remarks: Hidden[tuple[str, ...]] = ()
+    """The notes that come from events and from the search for fixes."""
+    remedies: Hidden[Mapping[str, str]] = field(default_factory=dict)
+    """The change of each group that makes it add a node, by the group's name."""
+    told: Hidden[tuple[Origin | None, ...]] = ()
+    """The events that the report has taken into account, so that no answer quotes them whole."""
+
+    def with_fixes(self, fixes: Mapping[str, "Fixes"]) -> "ScaleUpReport":
+        """Return the report with the first fix of each group as its `remedy`."""
+        from kschedx.fixes.edits.autoscaler import AutoscalerEdit
+
+        remedies = {
+            name: " and ".join(e.change for e in fix.edits if isinstance(e, AutoscalerEdit))
+            for name, found in fixes.items()
+            for fix in found.items[:1]
+        }
+        stopped = (
+            f"the search stopped at its limit, so a larger change of {self.groups} {name} may help"
+            for name, found in fixes.items()
+            if found.limit_hit
+        )
+        return replace(self, remedies=remedies, remarks=(*self.remarks, *stopped))
+
+    @published
+    def autoscaler(self) -> str:
+        """The autoscaler's name: "Karpenter" or "Cluster Autoscaler"."""
+        return self.forecast.autoscaler
+
+    @property
+    def groups(self) -> str:
+        return self.forecast.groups
+
+    @published
+    def reported(self) -> bool:
+        """Whether the snapshot shows which node groups the autoscaler may scale up."""
+        return self.forecast.reported
+
+    @published
+    def node(self) -> NewNode | None:
+        """The node that the autoscaler would add; null if it adds none, or if that is unknown."""
+        return self.forecast.node
+
+    @published
+    def trouble(self) -> str:
+        """The reason why the new node may never run the pod; usually empty."""
+        return in_words(self.forecast.trouble)
+
+    @published
+    def answers(self) -> tuple[GroupReport, ...]:
+        """The result for each NodePool or node group, the pod's own first; empty with a node."""
+        in_order = sorted(self.forecast.answers, key=lambda each: not each.is_own)
+        return tuple(map(self._of_group, in_order))
+
+    def _of_group(self, answer: GroupAnswer) -> GroupReport:
+        remedy = self.remedies.get(answer.name) or in_words(answer.remedy)
+        return GroupReport(answer.name, in_words(answer.reason), answer.decided, remedy)
+
+    @published
+    def reason(self) -> str:
+        """The reason why the autoscaler considers no group at all for the pod; usually empty."""
+        return in_words(self.forecast.reason)
+
+    @published
+    def notes(self) -> tuple[str, ...]:
+        """Notes on the data behind this prediction, and on autoscaler messages that may mislead."""
+        other = ScaleUpReport(self.forecast.other).headline if self.forecast.other else ""
+        return tuple(filter(None, (*map(in_words, self.forecast.notes), other, *self.remarks)))
+
+    @published
+    def adds(self) -> bool | None:
+        """Whether the autoscaler would add a node that runs the pod; null if that is uncertain."""
+        return self.forecast.adds if self.event is None else self.event.adds
+
+    @property
+    def retries(self) -> bool:
+        return self.forecast.retries
+
+    @property
+    def changes_headline(self) -> bool:
+        """Whether a headline about full nodes goes on to say what the autoscaler does."""
+        return bool(self.adds or (self.event and (self.event.taint or self.event.mismatch)))
+
+    @property
+    def undecided(self) -> bool:
+        return self.event is None and self.forecast.undecided
+
+    @property
+    def obstacle(self) -> Obstacle | None:
+        return self.forecast.obstacle if self.event is None else self.event.obstacle
+
+    @property
+    def nearest(self) -> GroupReport | None:
+        nearest = self.forecast.nearest
+        return self._of_group(nearest) if nearest else None
+
+    @property
+    def pool_advice(self) -> str:
+        """How to change the pod's NodePool, if its nodes do not suit the pod; else empty."""
+        forecast, nearest = self.forecast, self.forecast.nearest
+        if nearest is None or self.adds is not False or self.obstacle or forecast.reason:
+            return ""
+        if all(pool.name != nearest.name or pool.untolerated for pool in forecast.own_pools):
+            return ""
+        match nearest.reason:
+            case Reason(why=Why.POD_LABEL_UNDEFINED, values=(label,)):
+                return f"Add a NodePool whose nodes have the label {label} that the pod requires"
+            case Reason(why=Why.NOT_FOR_SALE, values=(_, (zone,), (_, *_))):
+                return f"Give NodePool {nearest.name} a subnet in {zone}, and allow that zone"
+        return f"Change NodePool {nearest.name}, or add one, so that its nodes suit the pod"
+
+    @property
+    def held_back(self) -> str:
+        """The obstacle in a few words, such as "Karpenter is at its limit of 80 cpu"."""
+        nearest = None if self.event else self.forecast.nearest
+        match nearest and nearest.reason:
+            case Reason(why=Why.LIMIT | Why.LIMIT_FOR_POD, values=(resource, limit, *_)):
+                return f"{self.autoscaler} is at its limit of {limit} {resource}"
+            case Reason(why=Why.SOLD_OUT, values=((kind,), *_)) if (
+                self.obstacle is Obstacle.NO_MACHINE
+            ):
+                return f"{self.autoscaler} gets no {kind} capacity for a new node"
+        return f"{self.autoscaler} {_HELD_BACK.get(self.obstacle, 'cannot get a new node')}"
+
+    @property
+    def verb(self) -> str:
+        """What the autoscaler does about the new node: "is adding" or "would add"."""
+        return "would add" if self.node and not self.node.starting else "is adding"
+
+    @property
+    def new_node(self) -> str:
+        """The new node as text, such as "NodePool default, m5.xlarge or 11 other types"."""
+        node = self.node
+        if node is None:
+            return ""
+        text = f"{node.starting} of {node.group}" if node.starting else node.group
+        if node.instance_types:
+            first, *others = node.instance_types
+            text += f", {first}"
+            if others:
+                text += f" or {format_count(len(others), 'other type')}"
+        if node.delay_seconds:
+            age = format_age(node.delay_seconds)
+            text += f", once the pod is {age} old, as its annotation asks"
+        if node.price:
+            text += f", from ${node.price:.3g} an hour"
+        if node.pods:
+            text += f", together with {format_count(len(node.pods), 'other pod')}"
+        return text
+
+    @published
+    def message(self) -> str:
+        """One sentence that says whether the autoscaler would add a node."""
+        if self.node is not None and self.adds:
+            return f"{self.autoscaler} {self.verb} a node: {self.new_node}"
+        if self.node is not None and (self.reported or self.event is not None):
+            return f"{self.headline}; the expected node: {self.new_node}"
+        if self.node is not None or self.event is not None:
+            return self.headline
+        if self.reason:
+            return f"{self.autoscaler} would add no node: {self.reason}"
+        if self.adds is None:
+            return f"{self.autoscaler} may or may not add a node"
+        if not self.forecast.answers:
+            return f"{self.autoscaler} would add no node: there is no {self.groups}"
+        return f"{self.autoscaler} would add no node"
+
+    @property
+    def headline(self) -> str:
+        """The autoscaler's reaction with its main reason, as a clause or sentence; may be empty."""
+        if self.event is not None:
+            return f"{self.autoscaler} {self.event.message}"
+        if self.node is not None:
+            if not self.reported:
+                return (
+                    f"{self.autoscaler} may or may not add a node: one of {self.new_node} "
+                    "would take the pod, but the autoscaler's status was not read"
+                )
+            but = f", but {self.trouble}" if self.trouble else ""
+            return f"{self.autoscaler} {self.verb} a node{but}"
+        if self.forecast.reason == Reason(Why.DAEMON_POD):
+            return ""  # nobody expects a new node for a pod that is tied to its own
+        nearest = self.nearest
+        if self.reason or nearest is None:
+            return f"{self.autoscaler} adds no node: {self.reason or f'there is no {self.groups}'}"
+        group = f"to {self.groups} {nearest.name}"
+        if not nearest.decided:
+            where = "" if nearest.name == OTHERS else f" {group}"
+            return f"{self.autoscaler} may or may not add a node{where}: {nearest.reason}"
+        even = ", not even" if sum(each.is_own for each in self.forecast.answers) > 1 else ""
+        return f"{self.autoscaler} adds no node{even} {group}: {nearest.reason}"

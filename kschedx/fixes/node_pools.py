@@ -1,0 +1,42 @@
+"""The changes of NodePools with which Karpenter adds nodes for all pods that wait for them."""
+
+from collections.abc import Iterator
+
+from kschedx.api.pod import Pod
+from kschedx.api.work import Allowance, SearchKind
+from kschedx.autoscalers.autoscaler import Autoscaler
+from kschedx.autoscalers.shortfalls import NodePoolShortfall
+from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.karpenter import CAPACITY_TYPE
+from kschedx.fixes.edits.added_nodes import AddNode
+from kschedx.fixes.edits.autoscaler import (
+    AllowCapacityType,
+    AllowValues,
+    NodePoolEdit,
+    RaiseNodePoolLimit,
+)
+from kschedx.fixes.edits.edit import Edit
+from kschedx.fixes.fix import Fix, Fixes, steps
+
+
+def node_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler) -> Fixes:
+    """Return a fix for each of the pod's NodePools that has one, the smallest first."""
+    found = []
+    with Allowance(SearchKind.NODE_POOL_CHANGES) as allowance:
+        for shortfall in autoscaler.shortfalls(pod):
+            if edits := tuple(_edits(shortfall)):
+                found.append(Fix(edits, steps=steps(edits, pod, cluster)))
+    return Fixes(tuple(sorted(found, key=lambda fix: len(fix.edits))), limit_hit=allowance.ran_out)
+
+
+def is_up_to(autoscaler: Autoscaler, edit: Edit, cluster: ClusterView) -> bool:
+    """Return whether an edit adds by hand what only the autoscaler can add."""
+    return isinstance(edit, AddNode) and autoscaler.manages(cluster.nodes[edit.like].node)
+
+
+def _edits(shortfall: NodePoolShortfall) -> Iterator[NodePoolEdit]:
+    for more in shortfall.requirements:
+        kind = AllowCapacityType if more.label == CAPACITY_TYPE else AllowValues
+        yield kind(shortfall.node_pool, more)
+    if shortfall.limits:
+        yield RaiseNodePoolLimit(shortfall.node_pool, shortfall.limits)
