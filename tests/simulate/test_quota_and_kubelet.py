@@ -5,9 +5,13 @@ from typing import Any
 import pytest
 
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
+from kschedx.api.release import Release
+from kschedx.cluster.quotas import next_quota_refusals
 from kschedx.scenarios.rollout.change import with_requests
 from kschedx.scenarios.rollout.description import describe
 from kschedx.simulate import kubelet
+from kschedx.snapshot.admission.admit import Admission
 from tests.builders import control_plane
 from tests.simulate.clusters import (
     Raw,
@@ -41,6 +45,29 @@ def test_stateful_set_waits_until_its_quota_allows_the_pod() -> None:
     assert describe(rolled(snapshot, bigger)).reason == (
         "ResourceQuota q: 3 of 6 requests.cpu used, the next pod needs 4"
     )
+
+
+@pytest.mark.parametrize(
+    ("hard", "completes"), [({"requests.cpu": "2"}, True), ({"count/pods": "2"}, False)]
+)
+def test_pod_that_never_stops_counts_only_as_an_object(hard, completes) -> None:
+    lost = pod("lost", "1", on="missing-node")
+    lost["metadata"]["deletionTimestamp"] = "2026-03-01T08:00:00Z"
+    snapshot = cluster(node("n1"), _quota(hard), lost, deployment("web", "1", "n1"))
+
+    assert rolled(snapshot).complete is completes
+
+
+@pytest.mark.parametrize(("now", "refused"), [("08:00:30", True), ("08:00:31", False)])
+def test_terminating_pod_counts_until_a_grace_period_after_its_deletion_time(now, refused) -> None:
+    ending = pod("ending", "1", on="n1")
+    ending["metadata"]["deletionTimestamp"] = "2026-03-01T08:00:00Z"
+    parts = node("n1"), _quota({"requests.cpu": "2"}), ending, deployment("web", "1", "n1")
+    snapshot = replace(cluster(*parts), taken_at=f"2026-03-01T{now}Z")
+
+    found = next_quota_refusals(workload(snapshot, "web"), (), Admission(snapshot, Release()))
+
+    assert any(found) is refused
 
 
 def test_surge_pod_counts_against_the_quota() -> None:
