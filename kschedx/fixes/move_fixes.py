@@ -52,7 +52,9 @@ class MoveProblem(Record):
                 break
         if fix is None:
             return replace(fixes, moves=outcome)
-        approach = Approach.DISTURB if adds_nodes or not is_pinned else Approach.ADD_CAPACITY
+        # A new node, and downtime for another workload too, is a high price even for a pinned pod.
+        is_costly = adds_nodes or not is_pinned or (first and not plan.is_harmless)
+        approach = Approach.DISTURB if is_costly else Approach.ADD_CAPACITY
         is_first = plan.is_harmless and not (plan.rivals or first) and placed == pods
         fix = replace(fix, approach=Approach.MOVE if is_first else approach)
         fix = outcomes.tested(fix, self.attempt.pod.pod) if outcomes else fix

@@ -124,7 +124,7 @@ class RefusalProblem(FixProblem[_Trial]):
         is_solved = any(fix.approach is not Approach.GIVE_UP for fix in tested.items)
         kept = (s for s in self._advice if not (tested.items and s.approach is Approach.GIVE_UP))
         items = in_order((*tested.items, *map(Fix.of_manual_step, () if is_solved else kept)))
-        has_short = any(f.complete and f.edits not in self._in_two_steps for f in tested.items)
+        has_short = any(fix.complete and not fix.edits[1:] for fix in tested.items)
         ordered = sorted(items, key=lambda fix: has_short and fix.edits in self._in_two_steps)
         tell = partial(advise, namespace=namespace, new=new, baseline=self._outcome(()))
         return tell(replace(tested, items=tuple(ordered)), self._pod, self._written)
@@ -191,7 +191,9 @@ class RefusalProblem(FixProblem[_Trial]):
                 (Approach.CORRECT, edit) for edit in leaner_strategies(item) if not trial.edits
             )
         ended = trial.ended | {(refusal.code, refusal.about)}
-        for approach, edit in sorted(options, key=lambda option: option[0]):
+        raises = RaiseQuota in map(type, trial.edits)  # such a fix goes on that way
+        options.sort(key=lambda option: (raises and type(option[1]) is not RaiseQuota, option[0]))
+        for approach, edit in options:
             # A later amount for a field replaces an earlier one of a quota, and would undo any
             # other.
             same = [other for other in trial.edits if _field(other) == _field(edit)]

@@ -6,6 +6,7 @@ from typing import Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.words import agree, best_names, format_count, noun_and_names
+from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.names import domain_word
@@ -100,7 +101,10 @@ class RolloutStuck(Diagnosis):
             case neighbours.SkewTooLarge():
                 return f"its spread rule also counts {old}"
         if _is_plain_room(cause):
-            return "no usable node has room for the extra pod of its rollout"
+            scale_up = evidence.scale_up
+            at_limit = scale_up and scale_up.obstacle is Obstacle.LIMIT and scale_up.autoscaler
+            also = f", and {at_limit} is at its limit" if at_limit else ""
+            return f"no usable node has room for the extra pod of its rollout{also}"
         return f"{old} {agree(count, 'is', 'are')} in its way"
 
     def story(self, evidence: Evidence) -> Iterator[str]:

@@ -7,6 +7,7 @@ from typing import Final, Self
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import CPU, MEMORY, PODS, exact, show
+from kschedx.api.round_amounts import round_up
 from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.api.words import MAX_NAMES_LISTED, agree, few_names, format_count, join_names
 from kschedx.cluster.accounting import is_extended
@@ -14,7 +15,7 @@ from kschedx.cluster.clock import format_age
 from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.cluster.placement import HOSTNAME, RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.actors import known_actor
@@ -45,6 +46,7 @@ from kschedx.explain.resources.requests import Source, request_origins
 from kschedx.explain.resources.room import reserving_pods
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.explain.situation import Situation
+from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 
@@ -406,6 +408,25 @@ class NodesFull(LacksRoom):
                 ("A new default only reaches pods that are recreated.",),
                 approach=Approach.CORRECT,
             )
+        yield from _step_for_large_neighbour(shortage_of(evidence), evidence)
+
+
+def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterator[ManualStep]:
+    """Yield advice on the largest pod of a pinned pod's node, if half of its request will do."""
+    resource, node = shortage.resource, evidence.cluster.nodes[shortage.closest]
+    is_pinned = len(evidence.cluster.nodes) > 1 and HOSTNAME in evidence.pod.spec.node_selector
+    if not is_pinned or shortage.resources not in ((CPU,), (MEMORY,)) or not node.pods:
+        return
+    largest = max(node.pods, key=lambda view: view.requests.get(resource, 0))
+    held, name = largest.requests.get(resource, 0), evidence.workload_of(largest.pod)
+    lacks = round_up(resource, shortage.need(resource) - node.free(resource))
+    if 0 < 2 * lacks <= held and name != evidence.own_workload and not largest.terminating:
+        less = evidence.unit(resource).number(lacks, needed=True)
+        yield ManualStep(
+            f"If {name} uses less than it requests, lower its {resource} request by {less}",
+            confirm=kubectl("top", "pod", largest.pod.name, "-n", largest.namespace),
+            approach=Approach.ADD_CAPACITY,
+        )
 
 
 def _deciding_defaults(shortage: Shortage, evidence: Evidence) -> tuple[str, int] | None:
