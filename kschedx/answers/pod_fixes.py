@@ -106,9 +106,7 @@ class PodFixSearch(Record, dict=True):
                 yield replace(fix, edits=(replace(step, notes=(_NEEDED_TOO, *step.notes)),))
             else:
                 made = steps(fix.edits, self.evidence.pod, self.evidence.cluster)
-                yield replace(
-                    fix, steps=made, complete=False, effects=(), notes=(_NEEDED_TOO, *fix.notes)
-                )
+                yield replace(fix, steps=made, complete=False, notes=(_NEEDED_TOO, *fix.notes))
 
     def _sorted_fixes(self, *, thorough: bool) -> Fixes | None:
         manual = self._manual_steps()
@@ -214,7 +212,7 @@ class PodFixSearch(Record, dict=True):
         stop = tested.outcome and tested.outcome.stop
         # The simulation does not see every field, such as the name of a Secret.
         is_unseen = stop and (stop.code, stop.pod) == (StopCode.NOT_READY, pod.key)
-        return replace(fix.with_outcome(None), effects=()) if is_unseen else tested
+        return replace(fix, complete=False) if is_unseen else tested
 
     def _with_note_on_pool(self, fix: Fix) -> Fix:
         """Say so if the nodes that a fix adds may be the autoscaler's job."""

@@ -7,7 +7,7 @@ from typing import Any, Final
 from kschedx.api.json_patch import Operation, as_document, patched
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
-from kschedx.api.words import agree, as_sentence, best_names, few_names
+from kschedx.api.words import as_sentence, best_names, few_names
 from kschedx.cluster.names import top_workload_name
 from kschedx.cluster.operators import Operated, find_object, operator_of_pod
 from kschedx.cluster.ownership import pod_owner_kind, template_owner
@@ -31,17 +31,15 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.moves import MovePod, move_prices
 from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.placement import ChangeHostPort
-from kschedx.fixes.fix import Effect, Fix, Fixes, steps
+from kschedx.fixes.fix import NOT_SIMULATED, Fix, Fixes, steps
 from kschedx.fixes.lasting import Lasting, make_lasting, template_source, with_deletion
-from kschedx.fixes.prices import Dip, Restart, eviction_sentences, group_clause, restart_of
-from kschedx.fixes.promises import Action, promise
+from kschedx.fixes.prices import Dip, Restart, group_clause, restart_of
+from kschedx.fixes.promises import Action, promise, with_dip
 from kschedx.fixes.recreation import recreatable, written_spec
 from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 
-_MAX_WORDS: Final = 25
-"""Maximum number of words in a sentence that joins a fix's effect and its drawback."""
 _NEXT_RUN: Final = "Also delete its waiting Jobs, as only new Jobs get the change."
 
 
@@ -78,8 +76,7 @@ def advise(  # noqa: PLR0913 - each is an option
     )
     items: list[Fix] = []
     for fix in fixes.items:
-        down = any(not dip.lowest for earlier in items for dip in earlier.dips)
-        told = fix if fix.told else _advise(fix, words, new=new, instead_of_downtime=down)
+        told = fix if fix.told else _advise(fix, words, new=new)
         items.append(told if fix.told else _with_group_price(told, words))
     avoid = (replace(fix, warning=fix.warning or _warning(fix, words)) for fix in fixes.avoid)
     return replace(fixes, items=tuple(items), avoid=tuple(avoid))
@@ -95,11 +92,11 @@ def _source(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
     return top_workload_name(pod, snapshot, namespace)
 
 
-def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -> Fix:
+def _advise(fix: Fix, words: Wording, *, new: bool) -> Fix:
     if isinstance(manual := fix.edits[0], ManualStep) and manual.in_template and manual.edits:
         made = steps(manual.edits, words.pod, words.cluster)
         fix = replace(fix, edits=manual.edits, steps=made, advice=manual)
-        fix = replace(fix, effects=(), prices=manual.untested)
+        fix = replace(fix, notes=manual.untested)
     elif isinstance(manual, ManualStep):
         return _advise_manual(fix, manual, words) if manual.in_template else fix
     restart = restart_of(fix.edits, words)
@@ -114,16 +111,13 @@ def _advise(fix: Fix, words: Wording, *, new: bool, instead_of_downtime: bool) -
     fix = replace(fix, steps=tuple(place.step for place in places), lasting=lasting)
     diffs = (*_diffs(fix.steps, words), *(place.diff for place in places if place.diff))
     added = tuple(edit.added_nodes(words) for edit in fix.edits if isinstance(edit, AddNode))
-    no_downtime = instead_of_downtime and not fix.dips and isinstance(fix.edits[0], AddNode)
+    starts_rollout = restart.starts_rollout and not isinstance(fix.edits[0], UndoRollout)
     sentences = (
         *_instructions(fix, words),
         *_follow_ups(fix, words, new=new),
-        *(_promise if fix.outcome else _outcome)(fix, words, starts_rollout=restart.starts_rollout),
-        *(["Then there is no downtime."] if no_downtime else []),
-        *eviction_sentences(fix.edits, () if fix.outcome else fix.evicts, words),
+        *(_promise if fix.outcome else _unsimulated)(fix, words, starts_rollout=starts_rollout),
         *(fix.advice.notes if fix.advice else ()),
         *move_prices(fix.edits, words),
-        *fix.prices,
         *fix.notes,
         *_recreation(fix, words),
         *(note for edit in fix.edits for note in edit.caveats(words)),
@@ -200,8 +194,8 @@ def _advise_manual(fix: Fix, step: ManualStep, words: Wording) -> Fix:
     restart, place = restart_of(fix.edits, words), template_source(step, words)
     dips, lasting = tuple(filter(None, [restart.dip])), place.sentences
     steps = (place.step,) if place.step.owner else fix.steps
-    fix = replace(fix, steps=steps, effects=(), dips=dips, lasting=lasting)
-    price = _outcome(fix, words, starts_rollout=restart.starts_rollout)
+    fix = replace(fix, steps=steps, dips=dips, lasting=lasting)
+    price = _unsimulated(fix, words, starts_rollout=restart.starts_rollout)
     return replace(fix, told=(step.sentence, *step.notes, *price, *lasting, *step.untested))
 
 
@@ -232,56 +226,16 @@ def _where(fix: Fix) -> str:
     return best_names(["the new node" if is_new_node(n) else n for n in nodes], fix.other_nodes)
 
 
-def _outcome(fix: Fix, words: Wording, *, starts_rollout: bool) -> Iterator[str]:
-    """Yield sentences on what the fix achieves, any rollout, and any loss of Ready pods."""
-    effects = list[Effect | str](
-        _default_effects(fix, words) if fix.effects is None else fix.effects
-    )
-    if starts_rollout and fix.effects is None and fix.complete and _places_all(fix):
-        fit = "all pods then fit" if fix.waiting_count else "the pod then fits"
-        effects = [Effect(f"this starts a rollout, and {fit}")]
-    elif starts_rollout and not isinstance(fix.edits[0], UndoRollout):
-        effects.append(Effect("this starts a rollout"))
-    for dip in fix.dips:
-        last = effects[-1] if effects else None
-        both = as_sentence(f"{last.clause}, but {dip.clause}") if isinstance(last, Effect) else ""
-        if both and len(both.split()) <= _MAX_WORDS:
-            effects[-1] = both
-        else:
-            effects.append(f"{'In addition,' if effects else 'As a result,'} {dip.clause}.")
-    yield from map(str, effects)
+def _unsimulated(fix: Fix, words: Wording, *, starts_rollout: bool) -> Iterator[str]:
+    """Yield what a fix without an outcome is known to cost. It promises nothing."""
+    start = Action.NEW_ROLLOUT.value if starts_rollout else ""
+    yield from with_dip(start, next(iter(fix.dips), None))
+    if fix.evicts:
+        yield f"For one pod, the scheduler evicts {words.pods(fix.evicts)}."
     if fix.is_estimate:
         yield "That number is an estimate from the requests of the waiting pods."
-    elif fix.uncounted_pods:
-        yield f"Not checked: how many of the {fix.uncounted_pods} waiting pods this helps."
-    if fix.effects is None and fix.nodes and not fix.complete:
-        yield "Not checked: whether the rollout completes."
-        yield "It replaces many pods, so test it first with kschedx simulate-upgrade --to FILE."
-
-
-def _places_all(fix: Fix) -> bool:
-    return fix.placed_count == fix.waiting_count
-
-
-def _default_effects(fix: Fix, words: Wording) -> Iterator[Effect]:
-    if not _places_all(fix):
-        yield Effect(f"this places only {fix.placed_count} of the {fix.waiting_count} waiting pods")
-    elif fix.other_placed_count and not fix.is_estimate:
-        count = (fix.placed_count or 1) + fix.other_placed_count
-        every = "both" if count == 2 else f"all {count}"  # noqa: PLR2004
-        others = agree(
-            fix.other_placed_count,
-            "one of another workload",
-            f"{fix.other_placed_count} of other workloads",
-        )
-        yield Effect(f"{every} pods that wait for such a node then fit, including {others}")
-    elif fix.waiting_count:
-        every = "both" if fix.waiting_count == 2 else f"all {fix.waiting_count}"  # noqa: PLR2004
-        yield Effect(f"{every} waiting pods then fit")
-    elif not fix.nodes:
-        yield from [Effect(fix.result)] if fix.result else []
-    elif where := _where(fix):
-        yield Effect(f"the pod then fits {where}")
+    elif fix.result == NOT_SIMULATED:
+        yield "Not checked: whether this helps all pods."
 
 
 # Steps

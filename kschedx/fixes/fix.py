@@ -27,27 +27,16 @@ from kschedx.fixes.prices import Dip
 from kschedx.simulate.outcome import Outcome, StopCode
 from kschedx.snapshot.unknown_fields import has_placeholder
 
+NOT_SIMULATED: Final = "not checked"
+"""The `result` of a fix whose simulation has no outcome, as at the work limit."""
 _HELD: Final = "Do the steps that have no command first. Only then run this:"
-
-
-class Effect(Record):
-    """What a fix achieves, as a clause that a drawback can continue with "but"."""
-
-    clause: str
-
-    def __str__(self) -> str:
-        return as_sentence(self.clause)
-
-
-NEEDED_TOO: Final = Effect("this is needed as well as fix 1")
-"""The effect of the fix for a second cause, which follows that for the first."""
 
 
 class Fix(Record):
     """A set of edits that together solve a problem, and the result of simulating them.
 
-    The search for fixes fills in the edits, the steps and the simulated results, such as `nodes`
-    and `evicts`. `kschedx.fixes.advice.advise` then adds the sentences and diffs that users read.
+    The search for fixes fills in the edits, the steps and the outcome. `advise` then adds the
+    sentences and diffs that users read.
     """
 
     edits: Hidden[tuple[Edit, ...]]
@@ -59,23 +48,10 @@ class Fix(Record):
     """The nodes that the pod then fits too, but that score lower than `nodes`; None if unknown."""
     evicts: tuple[str, ...] = ()
     """Pods that are evicted as a result of the fix, as "namespace/name"."""
-    waiting_count: int | None = None
-    """Number of pending pods that have the same controller, including the pod being fixed.
-
-    Null if the fix was not simulated for these pods.
-    """
-    placed_count: int | None = None
-    """Number of the controller's pending pods that get a node with this fix."""
-    other_placed_count: int = 0
-    """Number of pending pods of other controllers that the new nodes of this fix are for too."""
     added_nodes: tuple[AddedNodes, ...] = ()
     """The nodes that the fix adds, by pool and zone."""
     is_estimate: bool = False
     """Whether the number of new nodes only adds up requests, as the pods are too many to replay."""
-    uncounted_pods: Hidden[int] = 0
-    """Number of the controller's pending pods, if it is unknown how many of them the fix helps."""
-    result_for_one: Hidden[str] = ""
-    """The `result` without its count of waiting pods; empty if it has no such count."""
     complete: bool = True
     """Whether the fix is known to solve the whole problem.
 
@@ -103,15 +79,8 @@ class Fix(Record):
     """The step whose words describe the first edits; None if they describe themselves."""
     extra: Hidden[bool] = False
     """Whether the fix was found only by the extended search of --all-fixes."""
-    effects: Hidden[tuple[Effect | str, ...] | None] = None
-    """Sentences on what the fix achieves, such as "It then completes."; empty to say nothing.
-
-    None means that they are generated from `nodes` and the pod counts, or else from `result`.
-    """
     dips: tuple[Dip, ...] = ()
     """The temporary drops in the number of Ready pods that the fix causes, by workload."""
-    prices: Hidden[tuple[str, ...]] = ()
-    """Sentences on further consequences in the simulation, such as a violated disruption budget."""
     diffs: tuple[Diff, ...] = ()
     """The changes of manifests, one for each object."""
     told: Hidden[tuple[str, ...]] = ()
@@ -138,17 +107,13 @@ class Fix(Record):
     def with_outcome(self, outcome: Outcome | None) -> Self:
         """Return the fix with its outcome, and the fields that are derived from that."""
         if outcome is None:
-            return replace(self, complete=False, result=self.result or "not checked")
-        is_counted = outcome.waiting > 1 and not (outcome.not_checked or outcome.drain)
+            return replace(self, complete=False, result=self.result or NOT_SIMULATED)
         return replace(
             self,
             outcome=outcome,
             nodes=self.nodes or (outcome.nodes[:1] if outcome.placed else ()),
             result=self.result or _result(outcome, self.nodes),
             evicts=outcome.victims,
-            waiting_count=outcome.waiting if is_counted else None,
-            placed_count=outcome.placed if is_counted else None,
-            other_placed_count=len(outcome.others_placed),
             complete=outcome.reaches_goal,
             is_estimate=self.is_estimate and not outcome.reaches_goal,
         )
@@ -162,6 +127,23 @@ class Fix(Record):
         """Return the fix with the other nodes on which the changed pod could start."""
         closed = {*self.nodes, *unattachable_nodes(pod, feasible, cluster)}
         return replace(self, other_nodes=tuple(name for name in feasible if name not in closed))
+
+    @published
+    def waiting_count(self) -> int | None:
+        """Number of the workload's pods that wait; null unless several were simulated."""
+        outcome = self.outcome
+        is_counted = outcome and outcome.waiting > 1 and not (outcome.not_checked or outcome.drain)
+        return outcome.waiting if outcome and is_counted else None
+
+    @published
+    def placed_count(self) -> int | None:
+        """Number of those that get a node with this fix."""
+        return self.outcome.placed if self.outcome and self.waiting_count else None
+
+    @published
+    def other_placed_count(self) -> int:
+        """Number of pending pods of other workloads that the fix gets a node too."""
+        return len(self.outcome.others_placed) if self.outcome else 0
 
     @published
     def kind(self) -> StatementKind:

@@ -5,8 +5,6 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
-from kschedx.api.words import format_count
-from kschedx.cluster.names import relative_name
 from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.pools import pools_of
@@ -97,9 +95,3 @@ class MoveProblem(Record):
             return None
         pod, edits = self.attempt.pod.pod, (*first, *plan.moves)
         return Fix(edits, nodes=plan.nodes[:1], steps=steps(edits, pod, self.cluster))
-
-
-def rival_sentence(keys: Sequence[str], namespace: str) -> str:
-    """Return the warning that other waiting pods may take the room that a fix makes."""
-    others = f" or {format_count(len(keys) - 1, 'other')}" if keys[1:] else ""
-    return f"Pending pod {relative_name(keys[0], namespace)}{others} may take the room first."

@@ -109,7 +109,7 @@ class _GroupProblem(FixProblem[Trial]):
         reason = group_harm(edit, key, self.batch, outcome.batch)
         reason = reason or harm(trial.edits, self.member(), self.cluster)
         shown = f"In a replay, {pods} of the group then {agree(outcome.pods, 'starts', 'start')}."
-        return Fix(trial.edits, result, harm=reason, effects=(), notes=(shown,))
+        return Fix(trial.edits, result, harm=reason, notes=(shown,))
 
     def describe(self, fix: Fix) -> Fix:
         return replace(fix, steps=steps(fix.edits, self.member(), self.cluster))

@@ -203,7 +203,7 @@ class _PodProblem(FixProblem[Trial]):
         if attempt.held is None and attempt.outcome > NOT_CHECKED:
             return self._tested(Fix(edits, "no node found", complete=False))
         note = "Whether the pod then gets a node was not checked."
-        return Fix(edits, "not replayed", complete=False, replayed=False, effects=(), notes=(note,))
+        return Fix(edits, "not replayed", complete=False, replayed=False, notes=(note,))
 
     def _completions(self, edits: Edits) -> Iterator[Edits]:
         """Yield a correction with a second step, such as a toleration, for the next rejection."""

@@ -1,6 +1,6 @@
 """The side effects of a fix: a rollout, fewer Ready pods, downtime and evictions."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Self
 
 from kschedx.api.pod import Pod
@@ -12,7 +12,6 @@ from kschedx.cluster.ownership import ordinal, pods_of, rollable_owner
 from kschedx.cluster.restart_groups import stopped_with
 from kschedx.fixes.edits.edit import Edit, Wording
 from kschedx.fixes.edits.manual import ManualStep
-from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -75,20 +74,6 @@ def restart_of(edits: Sequence[Edit], words: Wording) -> Restart:
     name = words.name(f"{before.namespace}/{before.name}")
     dip = Dip(name, ready, lowest, has_more=not lowest and before.desired_pods > ready)
     return Restart(starts and bool(placed), dip if lowest < ready else None)
-
-
-def eviction_sentences(edits: Sequence[Edit], keys: Sequence[str], words: Wording) -> Iterator[str]:
-    """Yield sentences on the pods that a fix evicts, and say which would not be recreated."""
-    preempts = any(isinstance(edit, RaisePriority) for edit in edits)
-    if keys:
-        yield f"It then evicts {words.pods(keys)}."
-    if preempts:
-        yield "From then on, its pods may evict any pod of lower priority."
-    if clause := group_clause(keys, words.cluster.snapshot, words.namespace):
-        yield f"That {clause}."
-    pods = filter(None, (words.cluster.snapshot.get(Pod, key) for key in keys))
-    if lost := [pod.key for pod in pods if pod.metadata.controller is None]:
-        yield f"Nothing recreates {words.names(lost)}."
 
 
 def group_clause(keys: Sequence[str], snapshot: Snapshot, namespace: str = "") -> str:

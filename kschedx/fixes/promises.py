@@ -58,7 +58,7 @@ def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -
         yield from _preempting(outcome, words)
     else:
         hoped = outcome.best if _may_fail(outcome) else outcome
-        yield from _with_dip(_effect(hoped, words, action, where), Dip.of(outcome, words))
+        yield from with_dip(_effect(hoped, words, action, where), Dip.of(outcome, words))
         yield from _rest(outcome, words)
         yield from _room_for_others(outcome) if outcome.replaces_pods else ()
     yield from _evictions(outcome, words, action)
@@ -132,7 +132,8 @@ def _growth(outcome: Outcome, verb: str) -> str:
     return f"{names} {verb} {nodes}" if names else ""
 
 
-def _with_dip(effect: str, dip: Dip | None) -> Iterator[str]:
+def with_dip(effect: str, dip: Dip | None) -> Iterator[str]:
+    """Yield a clause and a drop of Ready pods, in one sentence if that is short enough."""
     both = f"{effect}, but {dip.clause}" if effect and dip else ""
     if both and len(both.split()) <= _MAX_WORDS:
         yield as_sentence(both)

@@ -251,9 +251,7 @@ class RefusalProblem(FixProblem[_Trial]):
             return self.rollout.tested(edits)
         if outcome := self._outcome(edits):
             return Fix(edits).with_outcome(outcome)
-        fix = Fix(
-            edits, "its pods are created", complete=False, effects=(), notes=(_NOT_SIMULATED,)
-        )
+        fix = Fix(edits, "its pods are created", complete=False, notes=(_NOT_SIMULATED,))
         return replace(fix, harm=harm(edits, self._pod, self._cluster))
 
     def _with_second_step(self, edits: Edits) -> Edits:

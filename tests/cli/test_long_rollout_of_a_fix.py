@@ -12,7 +12,7 @@ from kschedx.answers.pod_fixes import PodFixSearch
 from kschedx.api import work
 from kschedx.cli.main import run
 
-WARNING = "Not checked: whether the rollout completes"
+WARNING = "Not checked: whether this helps all pods"
 QUOTA = {
     "apiVersion": "v1",
     "kind": "ResourceQuota",
@@ -52,7 +52,7 @@ def test_rollout_within_the_work_limit_is_simulated_to_the_end(evictions, tmp_pa
     why(tmp_path, "--fix", "2", evictions=evictions)
 
     text = " ".join(capsys.readouterr().out.replace("#", "").split())
-    assert "to 80m, if that is enough for it. This starts a rollout, and all pods then fit." in text
+    assert "to 80m, if that is enough for it. This starts a rollout, which completes." in text
     assert WARNING not in text
 
 

@@ -5,23 +5,29 @@ from typing import ClassVar
 
 import pytest
 
+from kschedx.api.record import replace
 from kschedx.cluster.names import relative_name
+from kschedx.cluster.references import ObjectName
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.deletions import DeletePods
 from kschedx.fixes.edits.edit import Cost, KeyedEdit, Step
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import LabelNode, RemoveTaint, Uncordon
 from kschedx.fixes.edits.priority import RaisePriority
-from kschedx.fixes.fix import Effect, Fix, Fixes
-from kschedx.fixes.prices import Dip
+from kschedx.fixes.fix import Fix, Fixes
 from kschedx.render.text.fixes import render_fix, write_what_to_do
 from kschedx.render.text.page import Page, Style
+from kschedx.simulate.outcome import Evictions, Outcome, Stop, StopCode
 from tests.builders import cluster, node, pod
 from tests.questions import QUESTIONS, ask
 
 POD = pod("p")
 CLUSTER = cluster(node("n1"), POD, pod("low", node="n1"))
 LONG = Step("x", "x", command="kubectl " + "x" * 100)
+
+
+FITS = Outcome(ObjectName("Deployment", "default", "web"), 1, 1, 0, 0, 1, 1, nodes=("n1",))
+LOW = Evictions(ObjectName("Pod", "default", "low"), ("default/low",), of=1, returning=0)
 
 
 class Unworded(KeyedEdit):
@@ -48,30 +54,36 @@ def screen(fixes: Fixes, *, details: bool = False, **options) -> tuple[str, bool
     [
         (
             Fix((Unworded(),), nodes=("n1",)),
-            "Swap a and other-default/b. The pod then fits n1. Ask the owner of a first.",
+            "Swap a and other-default/b. Ask the owner of a first.",
         ),
         (
-            Fix((Uncordon("n1"), RemoveTaint("n1", "a", "b", "NoSchedule")), nodes=("n1",)),
+            Fix((Uncordon("n1"), RemoveTaint("n1", "a", "b", "NoSchedule"))).with_outcome(FITS),
             "Uncordon n1, if it can be used again. Also remove the taint a=b:NoSchedule from n1. "
-            "The pod then fits n1. Any pod may then use that node, so whoever runs it must agree.",
+            "The pod then fits there. Any pod may then use that node, so whoever runs it must "
+            "agree.",
         ),
         (
-            Fix((RaisePriority(9, "high"),), evicts=("default/low",), effects=()),
-            "Give pod p a higher priority, with PriorityClass high (9). It then evicts low, and "
-            "later any pod of lower priority. Nothing recreates low.",
+            Fix((RaisePriority(9, "high"),)).with_outcome(replace(FITS, evictions=(LOW,))),
+            "Give pod p a higher priority, with PriorityClass high (9). The pod then fits n1. "
+            "It then evicts pod low. low has no controller and would not come back. "
+            "From then on, its pods may evict any pod of lower priority.",
         ),
         (
-            Fix((LabelNode("n1", "a", "b"),), nodes=("n1",), waiting_count=3, placed_count=1),
-            "Label n1 with a=b, if that is true of it. This places only 1 of the 3 waiting pods.",
-        ),
-        (
-            Fix(
-                (LabelNode("n1", "a", "b"),),
-                effects=(Effect("it completes"),),
-                dips=(Dip("web", 3, 2),),
+            Fix((LabelNode("n1", "a", "b"),)).with_outcome(
+                replace(FITS, wanted=3, waiting=3, stop=Stop(StopCode.NO_NODE))
             ),
-            "Label n1 with a=b, if that is true of it. It completes, but web drops from 3 to 2 "
-            "Ready pods meanwhile.",
+            "Label n1 with a=b, if that is true of it. Only 1 of the 3 waiting pods then fits.",
+        ),
+        (
+            Fix((LabelNode("n1", "a", "b"),)).with_outcome(
+                replace(FITS, wanted=3, ready=3, ready_before=3, lowest_ready=2, replaces_pods=True)
+            ),
+            "Label n1 with a=b, if that is true of it. The rollout then completes, but web drops "
+            "from 3 to 2 Ready pods meanwhile.",
+        ),
+        (
+            Fix((LabelNode("n1", "a", "b"),), nodes=("n1",)).with_outcome(None),
+            "Label n1 with a=b, if that is true of it. Not checked: whether this helps all pods.",
         ),
     ],
 )

@@ -43,6 +43,9 @@ class RaisePriority(PodEdit):
     def describe(self, words: Wording) -> str:
         return f"give {words.workload} a higher priority, with {self.class_words}"
 
+    def caveats(self, words: Wording) -> tuple[str, ...]:
+        return ("From then on, its pods may evict any pod of lower priority.",)
+
     def warning(self, words: Wording, harm: str) -> str:
         """Warn only for a DaemonSet, for which a PriorityClass is the usual remedy."""
         return f"Avoid {self.class_words}: {harm}." if is_one_per_node(words.pod) else ""
