@@ -111,7 +111,7 @@ class PodFixSearch(Record, dict=True):
     def _sorted_fixes(self, *, thorough: bool) -> Fixes | None:
         manual = self._manual_steps()
         searched = self._search(thorough=thorough)
-        if searched is None and not manual:
+        if searched is None and not manual and not self.evidence.pool_fixes:
             last = self._last_fixes(())
             return Fixes(last) if last else None
         searched = searched or Fixes()

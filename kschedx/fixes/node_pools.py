@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from kschedx.api.pod import Pod
+from kschedx.api.record import replace
 from kschedx.api.work import Allowance, SearchKind
 from kschedx.autoscalers.autoscaler import Autoscaler
 from kschedx.autoscalers.shortfalls import NodePoolShortfall
@@ -15,7 +16,7 @@ from kschedx.fixes.edits.autoscaler import (
     NodePoolEdit,
     RaiseNodePoolLimit,
 )
-from kschedx.fixes.edits.edit import Edit
+from kschedx.fixes.edits.edit import Approach, Edit, Edits
 from kschedx.fixes.fix import Fix, Fixes, steps
 
 
@@ -25,13 +26,26 @@ def node_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler) -> F
     with Allowance(SearchKind.NODE_POOL_CHANGES) as allowance:
         for shortfall in autoscaler.shortfalls(pod):
             if edits := tuple(_edits(shortfall)):
-                found.append(Fix(edits, steps=steps(edits, pod, cluster)))
+                fix = Fix(edits, approach=Approach.ADD_CAPACITY, targeted=True)
+                found.append(replace(fix, steps=steps(edits, pod, cluster)))
     return Fixes(tuple(sorted(found, key=lambda fix: len(fix.edits))), limit_hit=allowance.ran_out)
+
+
+def with_later_edits(edits: Edits, later: Edits) -> Edits:
+    """Return both sets of edits, in which a limit that is raised twice is raised once."""
+    limits: dict[str, dict[str, str]] = {}
+    for edit in (*edits, *later):
+        if isinstance(edit, RaiseNodePoolLimit):
+            limits.setdefault(edit.node_pool, {}).update(edit.limits)
+    others = (edit for edit in (*edits, *later) if not isinstance(edit, RaiseNodePoolLimit))
+    raised = (RaiseNodePoolLimit(name, tuple(sorted(new.items()))) for name, new in limits.items())
+    return *others, *raised
 
 
 def is_up_to(autoscaler: Autoscaler, edit: Edit, cluster: ClusterView) -> bool:
     """Return whether an edit adds by hand what only the autoscaler can add."""
-    return isinstance(edit, AddNode) and autoscaler.manages(cluster.nodes[edit.like].node)
+    like = cluster.nodes.get(edit.like) if isinstance(edit, AddNode) else None
+    return like is not None and autoscaler.manages(like.node)
 
 
 def _edits(shortfall: NodePoolShortfall) -> Iterator[NodePoolEdit]:

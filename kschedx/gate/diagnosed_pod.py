@@ -27,6 +27,7 @@ from kschedx.fixes.candidates import is_fixable
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Edits, PodEdit
 from kschedx.fixes.fix import Fix, Fixes, for_manifests
+from kschedx.fixes.node_pools import is_up_to, node_pool_fixes
 from kschedx.fixes.order import in_order
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.pods import Hints, fixes_for_pod
@@ -133,11 +134,20 @@ class DiagnosedPod(Record, dict=True):
         """
         evidence, diagnosis = self.evidence, self.diagnosis
         first = tuple(diagnosis.edits(evidence))
-        hints = Hints(first, self._allows, may_move=_is_real, outcomes=outcomes)
-        found: Sequence[Fix] = ()
         cluster = _with_copies(self.attempt.pod, min(not_created, _MAX_COPIES), evidence.cluster)
+        scaling = outcomes.control_plane.autoscaling
+        autoscaler = scaling.of(cluster) if scaling else None
+
+        def allows(edits: Edits) -> bool:
+            is_managed = autoscaler and any(is_up_to(autoscaler, each, cluster) for each in edits)
+            return not is_managed and self._allows(edits)
+
+        hints = Hints(first, allows, may_move=_is_real, outcomes=outcomes)
+        found: Sequence[Fix] = ()
         if hints.first or is_fixable(self.attempt):
             found = fixes_for_pod(self.attempt, cluster, self.scheduler, hints=hints).items
+        for fix in node_pool_fixes(evidence.pod, cluster, autoscaler).items if autoscaler else ():
+            found = (*found, outcomes.tested(fix, evidence.pod))
         # The pod and its claims do not exist yet, so there is nothing to wait for or to look at.
         manual = [step for step in diagnosis.manual_steps(evidence) if step.changes]
         items = list(in_order((*map(Fix.of_manual_step, manual), *found)))

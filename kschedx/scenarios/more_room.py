@@ -21,6 +21,8 @@ from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.edits.nodes import Uncordon
 from kschedx.fixes.moves import MAX_HARMLESS_MOVES, MoveSearch
 from kschedx.fixes.new_nodes import copies_for, node_like
+from kschedx.fixes.node_pools import is_up_to, node_pool_fixes, with_later_edits
+from kschedx.simulate.control_plane import Autoscaling
 
 _MAX_ROUNDS: Final = 16
 """The number of simulations in which nodes are added. Each may double those of one kind."""
@@ -48,6 +50,7 @@ class MoreRoom(Record, dict=True):
     models: Sequence[str] = ()
     """The nodes to copy by preference, such as those that the pods have left."""
     stay_cordoned: Collection[str] = ()
+    autoscaling: Autoscaling | None = None
 
     def find(self) -> Edits:
         """Return the edits; none if no number of nodes helps."""
@@ -103,15 +106,30 @@ class MoreRoom(Record, dict=True):
             return ()
         if node := self._cordoned_node(evidence):
             return *edits, Uncordon(node)
+        if more := self._with_node_pool_for(evidence, edits):
+            return more
         more = self._with_node_for(evidence.attempt.pod, evidence.cluster, edits)
         if more or ending.thief is None:
             return more
         return self._with_node_for(*self.cluster.with_replacement(ending.thief), edits)
 
+    def _with_node_pool_for(self, evidence: Evidence, edits: Edits) -> Edits:
+        """Return the edits with the change of a NodePool that the pod then needs; else none."""
+        if self.autoscaling is None:
+            return ()
+        autoscaler = self.autoscaling.of(evidence.cluster)
+        for fix in node_pool_fixes(evidence.pod, evidence.cluster, autoscaler).items[:1]:
+            return with_later_edits(edits, fix.edits)
+        return ()
+
+    def _is_by_hand(self, edit: AddNode) -> bool:
+        scaling = self.autoscaling
+        return scaling is None or not is_up_to(scaling.of(self.cluster), edit, self.cluster)
+
     def _with_node_for(self, pod: PodView, cluster: ClusterView, edits: Edits) -> Edits:
         added = [edit for edit in edits if isinstance(edit, AddNode)]
         room = self.max_nodes - sum(edit.count for edit in added)
-        for edit in (*added, *self._new_kinds(pod)) if room > 0 else ():
+        for edit in (*added, *filter(self._is_by_hand, self._new_kinds(pod))) if room > 0 else ():
             if not self._takes(edit, pod, cluster):
                 continue
             edit_now = replace(edit, in_zone=edit.in_zone or needs_zone(pod.pod, self.cluster))

@@ -33,6 +33,7 @@ from kschedx.fixes.edits.resources import LowerRequest
 from kschedx.fixes.edits.workloads import RaiseQuota, SetStrategy
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import harm
+from kschedx.fixes.node_pools import is_up_to
 from kschedx.fixes.order import in_order
 from kschedx.fixes.placing import work_to_place
 from kschedx.fixes.pods import Hints, fixes_for_pod
@@ -268,6 +269,9 @@ class RefusalProblem(FixProblem[_Trial]):
         def allows(more: Edits) -> bool:  # the simulation's own nodes and pods are not real
             is_new = {*map(_field, more)}.isdisjoint(map(_field, edits))
             is_real = all(_is_real(edit, self._cluster.nodes) for edit in more)
+            if scaling := self._plane.autoscaling:
+                autoscaler = scaling.of(self._cluster)
+                is_real &= not any(is_up_to(autoscaler, edit, self._cluster) for edit in more)
             return is_new and is_real and found.diagnosis.allows(more)
 
         hints = Hints(found.edits, allows, never_met=evidence.never_met)

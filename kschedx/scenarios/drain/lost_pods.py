@@ -111,7 +111,8 @@ def room_for_drain(
     closed = plan.nodes
     if plan.replacement and not all(map(simulated.is_new, wanted(simulated))):
         closed = (simulated.stopped_at,)  # a node whose turn comes later can be used until then
-    return MoreRoom(cluster, scheduler, simulate, min(pods, _MAX_NEW_NODES), plan.nodes, closed)
+    most, autoscaling = min(pods, _MAX_NEW_NODES), plan.control_plane.autoscaling
+    return MoreRoom(cluster, scheduler, simulate, most, plan.nodes, closed, autoscaling)
 
 
 def rivals(stuck: SimulatedMaintenance, after: SimulatedMaintenance) -> Iterator[LivePod]:

@@ -477,8 +477,9 @@ class RolloutFixProblem(FixProblem[Trial]):
 
         freed = [event.node for event in reversed(stuck.worst.events) if event.code == "stopped"]
         pods = stuck.run.wanted + stuck.item.surge_pods + len(stuck.cluster.waiting) + 1
-        scheduler = stuck.worst.rollout.control_plane.scheduler_for(stuck.pod)
-        return MoreRoom(stuck.cluster, scheduler, simulate, min(pods, _MAX_NEW_NODES), freed)
+        plane, most = stuck.worst.rollout.control_plane, min(pods, _MAX_NEW_NODES)
+        scheduler = plane.scheduler_for(stuck.pod)
+        return MoreRoom(stuck.cluster, scheduler, simulate, most, freed, (), plane.autoscaling)
 
     def _pending_pod(self, after: StuckRollout) -> Evidence | None:
         """Replay the pod that stays Pending, and note it if its cause is not the first one."""
