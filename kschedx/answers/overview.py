@@ -1,7 +1,7 @@
 """The order of an overview's rows, and how many nodes the pods of each row need.
 
-Workloads without a Ready pod and pods of a high priority come first, and what has waited for two
-days or more comes last.
+Workloads without a Ready pod and pods of a high priority come first, and what has waited for about
+a day or more comes last.
 """
 
 from collections import Counter
@@ -13,11 +13,14 @@ from kschedx.answers.replay import AllReplays
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.words import agree, as_sentence, few_names, format_count, noun_and_names
+from kschedx.api.workloads.workload import Workload
 from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.names import relative_name, top_workload_name
 from kschedx.cluster.node_kinds import is_one_computer
+from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import pod_owner_kind, top_controller_of
+from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.engine.scheduler import Ability
@@ -31,8 +34,10 @@ from kschedx.fixes.node_counts import competitors, count_placed, plan_nodes
 from kschedx.reports.overview import OverviewRow
 from kschedx.reports.why import WhyReport
 
-_OLD_SECONDS: Final = 2 * 24 * 3600
-"""Nobody has missed a pod that has waited for this long, so it is not today's incident."""
+_OLD_SECONDS: Final = 20 * 3600
+"""Nobody has missed a pod that has waited since yesterday, so it is not today's incident."""
+_FAULTS: Final = (("ReplicaFailure", "True"), ("Progressing", "False"))
+"""The conditions that say since when a workload lacks pods or is stuck."""
 _MAX_ROWS_WITH_NODES: Final = 10
 """Nodes are counted only for the first rows, as each count is a replay of all its pods."""
 _MAX_MODELS: Final = 3
@@ -67,7 +72,9 @@ class _Ranking:
         """Return the row's place, and the row with its age and its most urgent workload first."""
         if (state := row.faulty) is not None:
             is_down = not self._has_ready_pod(state.namespace, state.kind, state.name)
-            urgency = _Urgency(is_old=False, signs=-(is_down and _is_service(state.kind)))
+            signs = -(is_down and _is_service(state.kind))
+            since = self._age_of_fault(ObjectIdentity(state.kind, state.namespace, state.name))
+            urgency = _Urgency(since >= _OLD_SECONDS and not row.workloads[1:], signs)
             return (urgency, False, -max(row.pod_count, 1), 0), row
         pods = sorted(_pods_of(row, self._cluster), key=self._urgency)
         if not pods:
@@ -85,6 +92,13 @@ class _Ranking:
 
     def _age(self, pod: Pod) -> int | None:
         return age_of(pod.metadata.creation_timestamp, self._cluster.calendar)
+
+    def _age_of_fault(self, workload: ObjectIdentity) -> int:
+        """Return the seconds since the workload's controller reported its fault; 0 if unknown."""
+        item = find_object(workload, self._snapshot)
+        conditions = item.conditions if isinstance(item, Workload) else ()
+        times = (c.last_transition_time for c in conditions if (c.type, c.status) in _FAULTS)
+        return age_of(max(filter(None, times), default=None), self._cluster.calendar) or 0
 
     def _urgency(self, pod: Pod) -> _Urgency:
         top = top_controller_of(pod, self._snapshot)

@@ -78,7 +78,7 @@ class WhyQuestion(Record):
     with_nodes: bool = False
     """Whether to list every node with its reasons for rejecting the pod."""
     with_fixes: bool = False
-    """Whether to search for fixes. This is ignored if no pod or workload is named."""
+    """Whether to search for fixes. An overview has them only for its first rows."""
     all_fixes: bool = False
     """Whether to search for more than the first few fixes."""
     spread: ParallelMap = map_sequentially
@@ -97,7 +97,19 @@ def why(
     Raises KschedxError if a named pod, workload or node is not in the snapshot.
     """
     replays = AllReplays(snapshot, setup, on_progress)
-    report = _why(question, replays)
+    report = _answer(question, replays)
+    if not (question.with_fixes and report.is_overview) or snapshot.unknown:
+        return report
+    from kschedx.answers.overview_fixes import with_fixes
+
+    def answer_for(target: str) -> WhyReport:
+        return _answer(replace(question, target=target, selector=EVERYTHING), replays)
+
+    return with_fixes(report, replays, answer_for)
+
+
+def _answer(question: WhyQuestion, replays: AllReplays) -> WhyReport:
+    snapshot, report = replays.snapshot, _why(question, replays)
     if report.asked:
         from kschedx.answers.overview import with_overview
 

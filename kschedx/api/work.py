@@ -47,6 +47,8 @@ MAX_WORK_OF_DETAIL: Final = 1_250_000
 
 It is not taken from the work limit, so that no verdict depends on the searches before it.
 """
+_MAX_WORK_OF_OVERVIEW: Final = 5_000_000
+"""The work for the fixes in an overview's rows. It does not grow with the cluster."""
 _FURTHER_FIXES: Final = 1 / 64
 """The part of the work limit after which a search that has found fix 1 tries no more."""
 
@@ -63,6 +65,8 @@ class SearchKind(enum.StrEnum):
     """The simulation of the rollout that a fix would start."""
     BLOCKING_BUDGETS = "blocking-budgets"
     """The search for all disruption budgets that stop a drain."""
+    FIXES_OF_OVERVIEW = "fixes-of-overview"
+    """The full answers from which the first rows of an overview take fix 1."""
 
 
 _SHARES: Final = {
@@ -155,6 +159,8 @@ class Allowance:
         left = self._outer.left if self._outer else limit.total - limit.spent[None]
         if kind in _SHARES:
             left = min(left, int(_SHARES[kind] * limit.total) - limit.spent[kind])
+        if kind is SearchKind.FIXES_OF_OVERVIEW:
+            left = min(left, _MAX_WORK_OF_OVERVIEW - limit.spent[kind])
         self._start = _meter.done
         self._end = self._start + left // 2
         self.ran_out = False
@@ -180,3 +186,17 @@ class Allowance:
         if self.ran_out:
             self._limit.cut_short.add(self._kind)
         return self.ran_out
+
+
+@contextmanager
+def all_or_nothing(kind: SearchKind) -> Iterator[Allowance]:
+    """Return an allowance that runs out with any search in it that has not yet found its fix 1."""
+    with Allowance(kind) as allowance:
+        limit = allowance._limit
+        before, limit.cut_short = limit.cut_short, set()
+        try:
+            yield allowance
+        finally:
+            inner, limit.cut_short = limit.cut_short, before
+        if inner - {SearchKind.FURTHER_FIXES}:
+            raise _OutOfWorkError

@@ -121,7 +121,7 @@ class Tools:
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:
             labels = parse_selector_text(selector)
-            question = WhyQuestion(namespace=namespace, selector=labels, spread=spread)
+            question = WhyQuestion(None, namespace, labels, with_fixes=True, spread=spread)
             return why(snapshot, question, setup)
 
         idea = _Idea(with_objects, without_objects, namespace)

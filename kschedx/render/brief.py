@@ -243,7 +243,11 @@ def _of_overview(report: WhyReport) -> Iterator[BriefStatement]:
     for index, row in enumerate(report.overview):
         for each in row.explanations:
             yield _group_statement(each, f"/explanations/{places[each.pod.key]}")
-        if row.remedy:
+        if row.fix is not None:
+            text = f"{row.fix.text} This concerns {row.workloads[0]}."
+            proof, is_tested = f"/overview/{index}/fix", row.fix.replayed
+            yield replace(BriefStatement("would-help", text, proof), is_tested=is_tested)
+        elif row.remedy:
             text = f"{row.remedy} This concerns {row.workload}."
             yield BriefStatement("would-help", text, f"/overview/{index}")
 

@@ -9,6 +9,8 @@ from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.reported.placement import RejectedPods
 from kschedx.fixes.edits.added_nodes import AddedNodes
+from kschedx.fixes.edits.edit import Approach
+from kschedx.fixes.fix import Fix
 
 
 class OverviewRow(Record):
@@ -33,6 +35,8 @@ class OverviewRow(Record):
     """A sentence on what gives all of these pods a node; empty unless they lack only room."""
     added_nodes: tuple[AddedNodes, ...] = ()
     """The nodes that `remedy` adds."""
+    fix: Fix | None = None
+    """Fix 1 of the full answer for the first workload; null except in the most urgent rows."""
     explanations: Hidden[tuple[Explanation, ...]] = ()
     """The explanations of the pods, if they are Pending."""
     faulty: Hidden[ExplainedWorkload | None] = None
@@ -43,6 +47,21 @@ class OverviewRow(Record):
         """The workloads as a short text, such as "Deployment prod/web and 2 more"."""
         first, *others = self.workloads
         return f"{first} and {len(others)} more" if others else first
+
+    @property
+    def advice(self) -> str:
+        """The instruction of `fix` and a warning of what that leaves out, or else `remedy`."""
+        if (fix := self.fix) is None:
+            return self.remedy
+        warnings = {
+            "That loses data.": fix.approach is Approach.LOSE_DATA,
+            "That disrupts running pods.": fix.evicts
+            or fix.dips
+            or fix.approach is Approach.DISTURB,
+            "That is only the first step.": len(set(fix.codes)) > 1,
+            "That helps only in part.": fix.is_partial,
+        }
+        return " ".join([fix.sentences[0], *(text for text, holds in warnings.items() if holds)])
 
 
 def overview_rows(

@@ -19,6 +19,7 @@ _CUT_SHORT: Final = {
     SearchKind.NODE_POOL_CHANGES: "the search for a change of a NodePool",
     SearchKind.ROLLOUT_OF_FIX: "the simulation of a fix's rollout",
     SearchKind.BLOCKING_BUDGETS: "the search for other blocking disruption budgets",
+    SearchKind.FIXES_OF_OVERVIEW: "the search for the fixes of some rows",
 }
 
 

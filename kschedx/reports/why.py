@@ -1,10 +1,13 @@
 """The report of `kschedx why`, for one pod, a workload's pods or all Pending pods."""
 
+from __future__ import annotations
+
 from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.published import Hidden, published
+from kschedx.api.record import replace
 from kschedx.api.words import (
     agree,
     as_sentence,
@@ -72,7 +75,7 @@ class WhyReport(Report, kw_only=True):
     overview: tuple[OverviewRow, ...] = ()
     """One row for each cause, the most urgent first; empty for a single pod."""
     also_reported: AlsoReported = AlsoReported()
-    """What the objects near the pod or workload report; empty for all Pending pods."""
+    """What the objects near the pod or workload report; empty for an overview of several causes."""
     notes: tuple[str, ...] = ()
     all_namespaces: Hidden[bool] = False
     """Whether the question was about the Pending pods of all namespaces."""
@@ -91,6 +94,13 @@ class WhyReport(Report, kw_only=True):
     """
     on_cron_job: Hidden[tuple[str, ...]] = ()
     """A sentence on what that single pod means for the later runs of its CronJob."""
+    full_answer: Hidden[WhyReport | None] = None
+    """The answer about the `target` of the overview's only row, which people get instead."""
+
+    @property
+    def for_people(self) -> WhyReport:
+        """The report that a screen or a page shows."""
+        return replace(self.full_answer, cut_short=self.cut_short) if self.full_answer else self
 
     @published
     def pod_count(self) -> int:
@@ -135,6 +145,11 @@ class WhyReport(Report, kw_only=True):
     @property
     def _named(self) -> bool:
         return not self.asked or self.workload is not None or self.names_queued
+
+    @property
+    def is_overview(self) -> bool:
+        """Whether the report lists the causes of many workloads' pods, and there are some."""
+        return bool(self.overview) and not self._named
 
     @property
     def shown(self) -> tuple[Explanation, ...]:
@@ -344,6 +359,10 @@ class WhyReport(Report, kw_only=True):
     def fix(self, number: int) -> Fix:
         """Return the fix with this number. Raises KschedxError if there is none."""
         return fix_by_number(self._numbered_fixes, number)
+
+    @property
+    def first_fix(self) -> Fix | None:
+        return next(iter(self._numbered_fixes), None)
 
     def numbers(self, fixes: Fixes) -> list[int]:
         """Return the number that each of these fixes has within the whole report."""

@@ -66,7 +66,7 @@ def test_one_cause_that_blocks_many_workloads_is_one_row(why: Why) -> None:
         *stateful_set("db", "3", ""),
     ]
 
-    headline, rows, _ = why([*FULL, *items]).split("\n\n")
+    headline, rows, _ = why([*FULL, *items], "--no-fixes").split("\n\n")
 
     assert headline == "4 pods are Pending, for 1 reason."
     assert flat(rows) == (
@@ -85,7 +85,7 @@ def test_json_names_every_workload_of_a_row(why: Why) -> None:
 
 
 def test_pods_that_are_not_created_have_a_row_but_are_not_called_pending(why: Why) -> None:
-    alone = why([node("n1"), *without_pods("web", 2)])
+    alone = why([node("n1"), *without_pods("web", 2)], "--no-fixes")
     beside = why([node("n1"), gated("a"), *without_pods("web", 2)])
 
     assert alone.startswith("No pod is Pending in any namespace, but 2 pods are not created.\n")
@@ -124,7 +124,9 @@ def test_many_causes_fit_one_screen_and_the_rest_is_counted(why: Why, name: str)
     "options", ["", "-A", "-n default", "-ndefault", "--namespace=default", "-l app=web", "-q"]
 )
 def test_suggested_command_gives_the_full_answer(why: Why, options: str) -> None:
-    screen = why([*FULL, *deployment("web", "1", "")], *options.split())
+    items = [*FULL, *deployment("web", "1", ""), gated("a", labels={"app": "web"})]
+
+    screen = why(items, *options.split())
 
     answer = typed(screen)
 
@@ -135,7 +137,7 @@ def test_suggested_command_gives_the_full_answer(why: Why, options: str) -> None
 
 
 def test_suggested_command_works_for_a_workload_without_pods(why: Why) -> None:
-    answer = typed(why([node("n1"), *without_pods("web", 2)]))
+    answer = typed(why([node("n1"), gated("a"), *without_pods("web", 2)]))
 
     assert re.match("Deployment default/web lacks 2 of its 2 pods: .*[qQ]uota", flat(answer))
 
@@ -144,7 +146,7 @@ def test_no_command_is_suggested_for_a_name_that_looks_like_an_option(why: Why) 
     waiting = gated("a")
     waiting["metadata"]["namespace"] = "--with=x"
 
-    screen = why([node("n1"), waiting])
+    screen = why([node("n1"), waiting], "--no-fixes")
 
     assert "For the full answer and fixes, ask about --with=x/a." in screen
     assert "kschedx why" not in screen
@@ -207,3 +209,66 @@ def test_footer_agrees_only_if_every_message_was_compared_and_is_equal(
 
     assert ("agrees with your cluster" in screen) is agrees
     assert ("recorded" in screen) is warns
+
+
+TWO_CAUSES = [*FULL, *deployment("web", "1", "", ""), *deployment("big", "9", "")]
+
+
+def test_urgent_rows_have_fix_1_of_their_full_answers(why: Why) -> None:
+    rows = json.loads(why(TWO_CAUSES, "-o", "json"))["overview"]
+
+    for row, name in zip(rows, ("web-old-0", "big-old-0"), strict=True):
+        (full,) = json.loads(why(TWO_CAUSES, name, "-o", "json"))["explanations"]
+        assert row["fix"] == full["fixes"]["items"][0]
+        assert row["fix"]["sentences"][0] in flat(why(TWO_CAUSES))
+
+
+def test_row_has_no_fix_from_a_search_that_was_cut_short(why: Why, monkeypatch) -> None:
+    monkeypatch.setattr("kschedx.api.work._MAX_WORK_OF_OVERVIEW", 1000)
+
+    report = json.loads(why(TWO_CAUSES, "-o", "json"))
+
+    assert [row["fix"] for row in report["overview"]] == [None, None]
+    assert report["cutShort"] == ["fixes-of-overview"]
+
+
+@pytest.mark.parametrize(
+    "items",
+    [[*FULL, *deployment("web", "1", "", "")], [node("n1"), *without_pods("web", 2)]],
+    ids=["Pending", "not created"],
+)
+def test_only_cause_gets_the_full_answer_at_once(why: Why, items: list[Raw]) -> None:
+    assert why(items, "-A") == why(items, "deployment/default/web")
+
+
+def test_full_answer_for_an_only_cause_names_the_other_workloads(why: Why) -> None:
+    screen = why([*FULL, *deployment("api", "1", "", ""), *stateful_set("db", "3", "")])
+
+    assert form_faults(screen) == []
+    assert screen.startswith("Deployment default/api has 2 Pending pods: ")
+    assert "1 more pod of StatefulSet default/db waits for the same reason." in flat(screen)
+
+
+def test_json_of_an_only_cause_gains_fixes_and_keeps_all_else(why: Why) -> None:
+    items = [*FULL, *deployment("web", "1", "", "")]
+
+    full, plain = (json.loads(why(items, "-o", "json", *more)) for more in ([], ["--no-fixes"]))
+
+    assert full["explanations"][0]["fixes"]["items"][0] == full["overview"][0]["fix"]
+    full["explanations"][0]["fixes"] = full["overview"][0]["fix"] = None
+    assert full == plain
+
+
+def test_new_fault_of_a_serving_workload_comes_before_those_of_yesterday(why: Why) -> None:
+    yesterday, now = "2026-03-01T09:00:00Z", "2026-03-02T09:00:00Z"
+    down, serving = deployment("down", "9", ""), deployment("serving", "3", "n1", "")
+    quota, refused, replica_set = without_pods("refused", 2)
+    down[-1]["metadata"]["creationTimestamp"] = yesterday
+    serving[-1]["metadata"]["creationTimestamp"] = now
+    failure = {"type": "ReplicaFailure", "status": "True", "lastTransitionTime": yesterday}
+    refused["status"] = {"conditions": [failure]}
+
+    screen = why([node("n1"), *down, *serving, quota, refused, replica_set], "--no-fixes")
+
+    first, *others = re.findall(r"Deployment default/(\w+)", screen)
+    assert (first, sorted(others)) == ("serving", ["down", "refused"])

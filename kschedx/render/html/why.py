@@ -32,6 +32,7 @@ _MAX_EXPANDED_GROUPS: Final = 4
 
 def render_why(report: WhyReport) -> str:
     """Render the answer, the fixes and the nodes. Several pods are shown in groups."""
+    report = report.for_people
     featured = report.featured
     story = featured.diagnosis.story if featured is not None and len(report.overview) <= 1 else ()
     summary = " ".join((*story, *report.missing_pods, *report.leftovers, *report.caveats))
@@ -108,7 +109,7 @@ def _admission(report: WhyReport, admission: AdmissionExplanation) -> Markup:
 
 def _overview_cells(row: OverviewRow) -> tuple[str, ...]:
     age = format_roughly(row.waited_seconds) if row.waited_seconds else ""
-    return row.message, few_names(row.workloads), str(row.pod_count), age, row.remedy
+    return row.message, few_names(row.workloads), str(row.pod_count), age, row.advice
 
 
 def _funnel(explanation: Explanation, *, level: int) -> Markup:

@@ -3,16 +3,17 @@
 from __future__ import annotations
 
 import itertools
+import shlex
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from typing import Final
 
+from kschedx.api.record import replace
 from kschedx.api.words import few_names, format_count
 from kschedx.cluster.clock import format_roughly
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.rejections.funnel_rows import ClosestNode, FunnelRow
-from kschedx.fixes.commands import kschedx
 from kschedx.render import why_tones
 from kschedx.render.text.fixes import write_what_to_do
 from kschedx.render.text.page import (
@@ -40,6 +41,9 @@ _MIN_BAR_WIDTH: Final = 10
 
 def render_why(report: WhyReport, style: Style) -> str:
     """Render the report of `kschedx why` as text. Only commands and long names exceed the width."""
+    if report.full_answer is not None:  # the hint to use --fix needs a target
+        style = replace(style, arguments=_arguments_for(report.overview[0].target, style))
+        report = report.for_people
     also = report.also_reported
     most = len(also.items) if style.details else min(len(also.items), _MAX_REPORTS)
     for count in range(most, 1, -1):  # a long answer has room for fewer reports
@@ -129,7 +133,7 @@ def _write_overview_rows(page: Page, rows: Sequence[OverviewRow]) -> None:
     table = [["pods", "workload", "since", "why"]]
     for row in rows:
         age = format_roughly(row.waited_seconds) if row.waited_seconds else ""
-        why = "\n".join(filter(None, (row.message, row.remedy)))
+        why = "\n".join(filter(None, (row.message, row.advice)))
         table.append([str(row.pod_count or "-"), row.workload, age, why])
     if not any(row.waited_seconds for row in rows):
         table = [[count, workload, why] for count, workload, _, why in table]
@@ -142,21 +146,27 @@ def _count_lines(page: Page, rows: Sequence[OverviewRow]) -> int:
     return trial.text().count("\n")
 
 
-def _write_next_command(page: Page, row: OverviewRow, *, another: bool, has_target: bool) -> None:
-    """Suggest the `kschedx why` command that fully explains one row of the table of causes."""
-    words = iter(page.style.arguments[1:])
-    options = []
+def _arguments_for(target: str, style: Style) -> tuple[str, ...]:
+    """Return the overview's command line as a question about one target; empty if there is none."""
+    if not style.arguments or target.startswith("-"):  # no option can follow a "--"
+        return ()
+    words, options = iter(style.arguments[1:]), []
     for word in words:
         if word in _SELECTING:
             next(words, None)
         elif not word.startswith((*_SELECTING, "-A", "--all-namespaces")):
             options.append(word)
-    # The user's own target cannot be told from a value, and no option can follow a "--".
-    if another or has_target or not page.style.arguments or row.target.startswith("-"):
+    return "why", target, *options
+
+
+def _write_next_command(page: Page, row: OverviewRow, *, another: bool, has_target: bool) -> None:
+    """Suggest the `kschedx why` command that fully explains one row of the table of causes."""
+    arguments = _arguments_for(row.target, page.style)
+    if another or has_target or not arguments:  # the user's own target cannot be told from a value
         wanted = "the next reason" if another else "the full answer and fixes"
         page.prose(f"For {wanted}, ask about {row.target}.")
     else:
-        command = kschedx("why", row.target, options=options)
+        command = shlex.join(("kschedx", *arguments))
         page.write_unwrapped(f"For the full answer and fixes: {command}", indent=0)
 
 

@@ -1,0 +1,75 @@
+"""Gives an overview its fixes: fix 1 in the most urgent rows, and all for an only cause."""
+
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Final
+
+from kschedx.answers.replay import AllReplays
+from kschedx.api.errors import KschedxError
+from kschedx.api.pod import Pod
+from kschedx.api.record import replace
+from kschedx.api.words import agree, few_names, format_count
+from kschedx.api.work import SearchKind, all_or_nothing
+from kschedx.cluster.names import top_workload_name
+from kschedx.cluster.ownership import top_controller_of
+from kschedx.reports.overview import OverviewRow
+from kschedx.reports.why import WhyReport
+
+AnswerFor = Callable[[str], WhyReport]
+"""The function that answers `why` for a target, with fixes."""
+_URGENT_ROWS: Final = 3
+
+
+def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
+    """Return the overview with its fixes. No field that it has already changes its meaning."""
+    first, *others = report.overview
+    is_only_cause = not (others or report.names_namespace) and _has_answer(first, replays)
+    if is_only_cause and (report.explanations or report.finding):
+        return _with_full_answer(report, replays, answer_for)
+    rows = list(report.overview)
+    for place, row in enumerate(rows[:_URGENT_ROWS]):
+        # A remedy counts the pods of all the row's workloads.
+        if (row.remedy and row.workloads[1:]) or not _has_answer(row, replays):
+            continue
+        fix = None
+        with all_or_nothing(SearchKind.FIXES_OF_OVERVIEW) as search, suppress(KschedxError):
+            fix = answer_for(row.target).first_fix
+        if search.ran_out:  # the full answer may begin with another fix
+            break
+        rows[place] = replace(row, fix=fix)
+    return replace(report, overview=tuple(rows))
+
+
+def _has_answer(row: OverviewRow, replays: AllReplays) -> bool:
+    """Return whether `why` answers for the row's target. A gang of Volcano has its own report."""
+    pod = replays.snapshot.get(Pod, row.target)
+    return pod is None or not replays.of(pod).is_batch
+
+
+def _with_full_answer(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
+    (row,), snapshot = report.overview, replays.snapshot
+    pods = [snapshot.all(Pod)[pod.key] for each in row.explanations for pod in each.pods]
+    own = [pod for pod in pods if top_workload_name(pod, snapshot) == row.workloads[0]]
+    top = top_controller_of(own[0], snapshot) if own[1:] else None
+    workload = [f"{top.kind.lower()}/{own[0].namespace}/{top.name}"] if top else []
+    for target in (*workload, row.target):
+        with suppress(KschedxError):  # the snapshot may lack the workload
+            return _merged(report, answer_for(target), target, len(pods) - len(own))
+    return report
+
+
+def _merged(report: WhyReport, full: WhyReport, target: str, other_pods: int) -> WhyReport:
+    """Return the overview with the full answer, whose fixes its own explanations get too."""
+    (row,), notes = report.overview, (*report.notes, *full.notes)
+    if others := row.workloads[1:]:
+        who = f"{format_count(other_pods, 'more pod')} of " if other_pods else ""
+        verb = agree(other_pods or len(others), "waits", "wait")
+        notes = f"{who}{few_names(others)} {verb} for the same reason", *notes
+    fixes = {each.pod.key: each.fixes for each in full.explanations}
+    return replace(
+        report,
+        overview=(replace(row, target=target, fix=full.first_fix),),
+        explanations=tuple(replace(e, fixes=fixes.get(e.pod.key)) for e in report.explanations),
+        also_reported=full.also_reported,
+        full_answer=replace(full, notes=tuple(dict.fromkeys(notes))),
+    )
