@@ -18,6 +18,8 @@ from kschedx.reports.why import WhyReport
 AnswerFor = Callable[[str], WhyReport]
 """The function that answers `why` for a target, with fixes."""
 _URGENT_ROWS: Final = 3
+_MAX_PODS: Final = 10_000
+"""With more pods, preparing a simulation alone would double the time of an overview."""
 
 
 def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) -> WhyReport:
@@ -26,6 +28,8 @@ def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) ->
     is_only_cause = not (others or report.names_namespace) and _has_answer(first, replays)
     if is_only_cause and (report.explanations or report.finding):
         return _with_full_answer(report, replays, answer_for)
+    if len(replays.snapshot.all(Pod)) > _MAX_PODS:
+        return report
     rows = list(report.overview)
     for place, row in enumerate(rows[:_URGENT_ROWS]):
         # A remedy counts the pods of all the row's workloads.

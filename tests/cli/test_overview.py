@@ -272,3 +272,9 @@ def test_new_fault_of_a_serving_workload_comes_before_those_of_yesterday(why: Wh
 
     first, *others = re.findall(r"Deployment default/(\w+)", screen)
     assert (first, sorted(others)) == ("serving", ["down", "refused"])
+
+
+def test_overview_of_a_very_large_cluster_searches_for_no_fix(why: Why, monkeypatch) -> None:
+    monkeypatch.setattr("kschedx.answers.overview_fixes._MAX_PODS", 3)
+
+    assert why(TWO_CAUSES, "-o", "json") == why(TWO_CAUSES, "-o", "json", "--no-fixes")
