@@ -26,7 +26,10 @@ def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) ->
     """Return the overview with its fixes. No field that it has already changes its meaning."""
     first, *others = report.overview
     is_only_cause = not (others or report.names_namespace) and _has_answer(first, replays)
-    if is_only_cause and (report.explanations or report.finding):
+    # The answer for one workload would hide the victims of the others.
+    lacks = filter(None, (each.lacking_room for each in first.explanations))
+    hides_victims = first.workloads[1:] and any(lack.preempts for lack in lacks)
+    if is_only_cause and not hides_victims and (report.explanations or report.finding):
         return _with_full_answer(report, replays, answer_for)
     if len(replays.snapshot.all(Pod)) > _MAX_PODS:
         return report

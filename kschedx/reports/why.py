@@ -172,7 +172,7 @@ class WhyReport(Report, kw_only=True):
             return self.explanations[0].message
         if self.workload is not None:
             return self._workload_headline(self.workload)
-        return self._overview_headline
+        return self.full_answer.message if self.full_answer else self._overview_headline
 
     @property
     def _overview_headline(self) -> str:

@@ -256,7 +256,7 @@ def test_json_of_an_only_cause_gains_fixes_and_keeps_all_else(why: Why) -> None:
 
     assert full["explanations"][0]["fixes"]["items"][0] == full["overview"][0]["fix"]
     full["explanations"][0]["fixes"] = full["overview"][0]["fix"] = None
-    assert full == plain
+    assert full | {"message": ""} == plain | {"message": ""}
 
 
 def test_new_fault_of_a_serving_workload_comes_before_those_of_yesterday(why: Why) -> None:

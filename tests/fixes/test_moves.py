@@ -209,7 +209,10 @@ def test_check_gets_a_move_for_a_new_pod(run, tmp_path):
 
 
 def test_overview_has_the_move_too(run):
-    assert "Move 1 other pod off a." in run([*FRAGMENTED, pod("huge", "9")], "why")
+    items = [*FRAGMENTED, pod("huge", "9")]
+
+    assert "Move a pod of Deployment web off a" in flat(run(items, "why"))
+    assert "Move 1 other pod off a." in run(items, "why", "--no-fixes")
 
 
 @pytest.mark.parametrize("seed", OPTIMA)
