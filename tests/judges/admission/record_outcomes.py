@@ -29,7 +29,7 @@ from tests.judges.admission.tenant import Tenant, running_platform, write_record
 from tests.judges.admission.workloads import NEW_IMAGE, RESTART, edited, workload
 from tests.judges.helm.release import Chart, is_complete, is_observed
 from tests.judges.helm.troubles import now
-from tests.judges.live.control_plane import MERGE, Raw
+from tests.judges.live.control_plane import Raw
 
 STILL_SECONDS = 12
 """More than twice the time after which kubectl repeats an eviction."""
@@ -252,19 +252,10 @@ class Case:
                 since = time.monotonic()
             waited = time.monotonic() - since
             if waited > STILL_SECONDS / 2 and not is_woken:
-                is_woken = self._wake_controllers()
+                is_woken = tenant.wake_controllers()
             return {"left": left} if left and waited > STILL_SECONDS and self.obstacles() else None
 
         return tenant.wait_for("the end of its action", look)["left"]
-
-    def _wake_controllers(self) -> bool:
-        """After a refusal, a controller waits for minutes unless its object changes."""
-        woken = {"metadata": {"annotations": {"woken": str(time.monotonic())}}}
-        for kind in ("ReplicaSet", "StatefulSet", "DaemonSet"):
-            for item in self.tenant.items(kind):
-                path = self.tenant.path(kind, item["metadata"]["name"])
-                self.tenant.api.call("PATCH", path, woken, MERGE)
-        return True
 
     def obstacles(self) -> list[str]:
         """What the scheduler says of Pending pods, or else the controllers of refused ones."""

@@ -6,7 +6,7 @@ import json
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from pathlib import Path
 from traceback import format_exception
@@ -125,11 +125,19 @@ class Tenant:
     def version(self) -> str:
         return self.api.call("GET", "/version")[1]["gitVersion"]
 
-    def add_node(self, name: str, labels: Raw, taints: tuple[Raw, ...] = (), **room: str) -> None:
+    def add_node(
+        self,
+        name: str,
+        labels: Raw,
+        taints: tuple[Raw, ...] = (),
+        while_not_ready: Callable[[], None] = lambda: None,
+        **room: str,
+    ) -> None:
         room = {"cpu": "900", "memory": "900Gi", "pods": "900", INTERFACE: "900", **room}
         ready = [{"type": "Ready", "status": "True"}]
         status = {"capacity": room, "allocatable": room, "conditions": ready}
         self.create("Node", name, {HOST: name, **labels}, status=status)
+        while_not_ready()
         # Admission adds the taint not-ready, and no controller here removes it.
         self.patch("Node", name, {"spec": {"taints": taints}})
 
@@ -141,6 +149,14 @@ class Tenant:
             self._kubelets.act()
             time.sleep(LOOK_SECONDS)
         return found
+
+    def wake_controllers(self) -> bool:
+        """After a refusal, a controller waits for minutes unless its object changes."""
+        woken = {"metadata": {"annotations": {"woken": str(time.monotonic())}}}
+        for kind in ("ReplicaSet", "StatefulSet", "DaemonSet", "Job"):
+            for item in self.items(kind):
+                self.api.call("PATCH", self.path(kind, item["metadata"]["name"]), woken, MERGE)
+        return True
 
     def dry_run(self, template: Raw) -> Raw:
         """The pod that the API server would store, or its refusal."""
@@ -190,13 +206,11 @@ class Tenant:
 
 
 @contextlib.contextmanager
-def running_platform(binaries: Path) -> Iterator[Platform]:
+def running_platform(binaries: Path, options: Sequence[str] = SERVER_OPTIONS) -> Iterator[Platform]:
     with (
         tempfile.TemporaryDirectory() as name,
         Webhook(Path(name) / "webhook") as webhook,
-        ControlPlane(
-            binaries, Path(name), controllers=True, server_options=SERVER_OPTIONS
-        ) as plane,
+        ControlPlane(binaries, Path(name), controllers=True, server_options=options) as plane,
     ):
         for kind, its_name, fields in _SHARED:
             plane.api.create(PATHS[kind], {"metadata": {"name": its_name}, **fields})
