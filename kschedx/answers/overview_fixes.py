@@ -26,10 +26,7 @@ def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) ->
     """Return the overview with its fixes. No field that it has already changes its meaning."""
     first, *others = report.overview
     is_only_cause = not (others or report.names_namespace) and _has_answer(first, replays)
-    # The answer for one workload would hide the victims of the others.
-    lacks = filter(None, (each.lacking_room for each in first.explanations))
-    hides_victims = first.workloads[1:] and any(lack.preempts for lack in lacks)
-    if is_only_cause and not hides_victims and (report.explanations or report.finding):
+    if is_only_cause and not _needs_its_row(first) and (report.explanations or report.finding):
         return _with_full_answer(report, replays, answer_for)
     if len(replays.snapshot.all(Pod)) > _MAX_PODS:
         return report
@@ -45,6 +42,13 @@ def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) ->
             break
         rows[place] = replace(row, fix=fix)
     return replace(report, overview=tuple(rows))
+
+
+def _needs_its_row(row: OverviewRow) -> bool:
+    """Return whether one workload's answer would hide the others' victims or lack of room."""
+    lacks = filter(None, (each.lacking_room for each in row.explanations))
+    is_shared = row.placed_count is not None or any(lack.preempts for lack in lacks)
+    return is_shared and len(row.workloads) > 1
 
 
 def _has_answer(row: OverviewRow, replays: AllReplays) -> bool:

@@ -278,3 +278,9 @@ def test_overview_of_a_very_large_cluster_searches_for_no_fix(why: Why, monkeypa
     monkeypatch.setattr("kschedx.answers.overview_fixes._MAX_PODS", 3)
 
     assert why(TWO_CAUSES, "-o", "json") == why(TWO_CAUSES, "-o", "json", "--no-fixes")
+
+
+def test_workloads_that_fit_only_one_at_a_time_keep_their_row(why: Why) -> None:
+    screen = why([node("n1"), *deployment("api", "3", ""), *deployment("web", "3", "")])
+
+    assert "only 1 of them would get a node" in screen
