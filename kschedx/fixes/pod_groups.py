@@ -6,6 +6,7 @@ that includes all queues.
 
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
+from functools import cache
 from itertools import chain, islice
 from typing import Final
 
@@ -34,9 +35,9 @@ from kschedx.engine.causes.queues import (
 )
 from kschedx.engine.scheduler import Scheduler
 from kschedx.fixes.advice import advise
+from kschedx.fixes.amounts import fitted
 from kschedx.fixes.by_cause import PodAndRejectingNode, edits_for
-from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.fixes.edits.edit import Edit, Edits, PodEdit, apply_all
+from kschedx.fixes.edits.edit import Edit, PodEdit, apply_all
 from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.queues import (
     ChangeQueue,
@@ -97,19 +98,19 @@ class _GroupProblem(FixProblem[Trial]):
     sessions: int = 0
 
     def trials(self) -> Iterator[Trial]:
-        return (Trial(self._copies(edit)) for edit in self._candidates())
+        return (Trial((edit,)) for edit in self._candidates())
 
     def replay(self, trial: Trial) -> Fix | None:
-        edit, key = trial.edits[0], self.group.key
-        outcome = self._outcome(*trial.edits)
-        if outcome is None:
+        session, key = cache(lambda edits: self._outcome(*edits)), self.group.key
+        edits = fitted(trial.edits, lambda each: bool(session(each)), _MAX_NODES - 1)
+        if not edits or (outcome := session(edits)) is None:
             return None
         pods = format_count(outcome.pods, "pod")
         result = f"{pods} of {key} {agree(outcome.pods, 'starts', 'start')}"
-        reason = group_harm(edit, key, self.batch, outcome.batch)
-        reason = reason or harm(trial.edits, self.member(), self.cluster)
-        shown = f"In a replay, {pods} of the group then {agree(outcome.pods, 'starts', 'start')}."
-        return Fix(trial.edits, result, harm=reason, notes=(shown,))
+        reason = group_harm(edits[0], key, self.batch, outcome.batch)
+        reason = reason or harm(edits, self.member(), self.cluster)
+        shown = f"Then {pods} of the group would start."
+        return Fix(edits, result, harm=reason, notes=(shown,))
 
     def describe(self, fix: Fix) -> Fix:
         return replace(fix, steps=steps(fix.edits, self.member(), self.cluster))
@@ -152,28 +153,12 @@ class _GroupProblem(FixProblem[Trial]):
                     limits = _raised_limits(self._scale_to_all_members(cause.shortages))
                     yield RaiseDeserved(queue.name, limits)
             case BeyondDeserved() | QueueOverused():
-                yield from filter(None, [self._find_weight(queue)])
+                yield RaiseWeight(queue.name, queue.spec.weight, MAX_QUEUE_WEIGHT)
 
     def _scale_to_all_members(self, shortages: tuple[Shortage, ...]) -> tuple[Shortage, ...]:
         """Scale the shortages of one pod up to all pods of the group that have no node."""
         waiting = [m for m in self.group.members if not m.has_node]
         return tuple(replace(each, asked=each.asked * max(1, len(waiting))) for each in shortages)
-
-    def _find_weight(self, queue: Queue) -> Edit | None:
-        """Find the smallest queue weight at which the group starts, by doubling and bisection."""
-        before = queue.spec.weight
-        low, high = before, max(2, before * 2)
-        while self._outcome(RaiseWeight(queue.name, before, high)) is None:
-            if high >= MAX_QUEUE_WEIGHT:
-                return None
-            low, high = high, high * 2
-        while high - low > 1:
-            middle = (low + high) // 2
-            if self._outcome(RaiseWeight(queue.name, before, middle)) is not None:
-                high = middle
-            else:
-                low = middle
-        return RaiseWeight(queue.name, before, high)
 
     def _placement_edits(self) -> Iterator[Edit]:
         """Yield edits that could get a node for the group's first unscheduled pod."""
@@ -208,18 +193,6 @@ class _GroupProblem(FixProblem[Trial]):
         asked = self.cluster.view(self.member()).spec_requests
         for edit in islice(filter(None, map(node_like, nodes)), 1):
             yield edit.with_capacity_for(asked, self.cluster)
-
-    def _copies(self, edit: Edit) -> Edits:
-        """Return the edit, or as many copies of a new node as the gang's missing pods need."""
-        if not isinstance(edit, AddNode):
-            return (edit,)
-        node = edit.empty_node(self.cluster)
-        asked = self.cluster.view(self.member()).spec_requests
-        free = {name: has - node.requested.get(name, 0) for name, has in node.allocatable.items()}
-        missing = max(self.group.min_member - self.group.placed, 1)
-        each = min((free[n] // asked[n] for n in free if asked.get(n)), default=missing)
-        count = min(-(-missing // max(each, 1)), _MAX_NODES)
-        return (replace(edit, count=count),)
 
     def _node_with_scarce_resources(self) -> Iterator[str]:
         """Yield the name of the node that has the most of the resources that the pod group lacks.

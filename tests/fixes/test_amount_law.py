@@ -10,9 +10,12 @@ from unittest import mock
 import pytest
 
 from kschedx.api.pod import Pod
+from kschedx.api.quantity import amount, exact
 from kschedx.api.record import replace
+from kschedx.api.round_amounts import round_amounts
 from kschedx.fixes import advice
 from kschedx.fixes.edits.added_nodes import AddNode
+from kschedx.fixes.edits.autoscaler import RaiseNodePoolLimit
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.scenarios.drain import damage, fixes, lost_pods
 from kschedx.scenarios.drain.description import describe
@@ -109,7 +112,7 @@ class Witness:
         """Yield each fix that reaches the goal, a milder version of one edit, and its outcome."""
         for fix in (fix for fix in self.shown if fix.outcome and fix.outcome.reaches_goal):
             for edit in fix.edits:
-                for milder in list(edit.milder())[-1:]:
+                for milder in one_step_less(edit):
                     edits = tuple(milder if each is edit else each for each in fix.edits)
                     yield fix, milder, self.simulators[fix.edits](edits)
 
@@ -120,6 +123,18 @@ class Witness:
             for fix, milder, outcome in self.steps_less()
             if is_as_good(outcome, fix) and not is_as_good(self.simulators[fix.edits](()), fix)
         ]
+
+
+def one_step_less(edit):
+    """Return the next milder edit, or one for each limit of a NodePool."""
+    if not isinstance(edit, RaiseNodePoolLimit):
+        return list(edit.milder())[-1:]
+    lower = (
+        {name: exact(name, below)}
+        for name, limit in edit.limits
+        for below in list(round_amounts(name, 0, amount(name, limit)))[-1:]
+    )
+    return [replace(edit, limits=tuple((dict(edit.limits) | each).items())) for each in lower]
 
 
 def is_as_good(outcome, fix):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import ClassVar, Final
+from typing import ClassVar, Final, Self
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import LabelSelector
@@ -13,6 +13,7 @@ from kschedx.api.pod import (
     Pod,
     PodAffinity,
     PodAffinityTerm,
+    PodSpec,
     Toleration,
     TopologySpreadConstraint,
 )
@@ -377,6 +378,13 @@ class HonorTaints(SpreadEdit):
     code: ClassVar[str] = "honor-taints-in-spread"
     cost: ClassVar[Cost] = Cost.REPAIRED
     needs_diff: ClassVar[bool] = True
+
+    @classmethod
+    def for_all(cls, spec: PodSpec) -> tuple[Self, ...]:
+        """Return an edit for each topology whose required spread still counts tainted nodes."""
+        rules = filter(is_hard, spec.topology_spread_constraints)
+        keys = (rule.topology_key for rule in rules if rule.node_taints_policy != "Honor")
+        return tuple(map(cls, dict.fromkeys(keys)))
 
     @property
     def message(self) -> str:

@@ -2,7 +2,7 @@
 
 import shlex
 from collections.abc import Mapping
-from typing import Any, ClassVar, Final
+from typing import Any, ClassVar, Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount, exact, show
@@ -100,6 +100,9 @@ class RaiseWeight(QueueEdit):
     code: ClassVar[str] = "raise-weight"
     before: int
     after: int
+
+    def milder(self) -> list[Self]:
+        return [replace(self, after=after) for after in range(self.before + 1, self.after)]
 
     @property
     def message(self) -> str:

@@ -12,7 +12,7 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.ownership import Owner, rollable_owner
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.edit import Edits, apply_to_workload
-from kschedx.fixes.edits.placement import HonorTaints, is_hard
+from kschedx.fixes.edits.placement import HonorTaints
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.scenarios.drain.damage import end_of, outcome_of
 from kschedx.scenarios.drain.description import describe
@@ -62,7 +62,7 @@ def lost_pod_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix,
     live, before, plan = evicted[0], simulated.world.initial, simulated.maintenance
     fixes, room = [], room_for_drain(simulated, plan)
     for edits in filter(
-        None, (_spread_edits(live), room.find_moves(at_any_price=False), room.find())
+        None, (HonorTaints.for_all(live.pod.spec), room.find_moves(at_any_price=False), room.find())
     ):
         changed = with_node_edits(plan, edits)
         if isinstance(edits[0], HonorTaints) and (item := rollable_owner(live.pod, plan.snapshot)):
@@ -76,13 +76,6 @@ def lost_pod_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix,
     baseline = outcome_of(simulated, end_of(simulated, run), live, before)
     found = Fixes(tuple(fixes))
     return advise(found, live.pod, before.cluster, namespace="", baseline=baseline).items
-
-
-def _spread_edits(live: LivePod) -> Edits:
-    """Return the edits with which the pod's topology spread constraints ignore cordoned nodes."""
-    rules = live.pod.spec.topology_spread_constraints
-    keys = (r.topology_key for r in rules if is_hard(r) and r.node_taints_policy != "Honor")
-    return tuple(map(HonorTaints, dict.fromkeys(keys)))
 
 
 def room_for_drain(

@@ -39,7 +39,7 @@ from kschedx.fixes.edits.drains import (
 )
 from kschedx.fixes.edits.edit import Edit, Edits, PodEdit, Step
 from kschedx.fixes.edits.moves import MovePod
-from kschedx.fixes.edits.placement import HonorTaints, is_hard
+from kschedx.fixes.edits.placement import HonorTaints
 from kschedx.fixes.search import Trial
 from kschedx.scenarios.drain.kubectl import (
     NEEDED_OPTION,
@@ -234,11 +234,8 @@ class Remedies(Record):
     def honor_taints(self) -> Iterator[DrainTrial]:
         """Set nodeTaintsPolicy to Honor, so that topology spread ignores the cordoned node."""
         item = self._workload()
-        if item is None or self.blocked.why is not BlockReason.BUDGET:
-            return
-        for constraint in item.template.spec.topology_spread_constraints:
-            if is_hard(constraint) and constraint.node_taints_policy != "Honor":
-                edit = HonorTaints(constraint.topology_key)
+        if item is not None and self.blocked.why is BlockReason.BUDGET:
+            for edit in HonorTaints.for_all(item.template.spec):
                 yield self._with_workload_edit(edit, edit.apply_to_workload(item))
 
     def scale_up(self) -> Iterator[DrainTrial]:

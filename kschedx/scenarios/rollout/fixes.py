@@ -115,7 +115,8 @@ class RolloutFixProblem(FixProblem[Trial]):
         self.advise = partial(advise, new=True, baseline=self.outcome(()))
         self._of_pod: dict[Edits, Fix] = {}
         """The fixes of the Pending pod that were tried. Their edits are known to be harmless."""
-        self._has_fix = self._has_fix_without_eviction = False
+        self._working: list[Fix] = []
+        """The fixes so far that do no harm."""
         self._obstacles: dict[frozenset[Stage], Evidence] = {}
         """A pod for each kind of cause that the rollout meets, as nodes are added for it."""
         self.failed: dict[tuple[str, ...], FailedEdits] = {}
@@ -165,8 +166,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         if of_pod := self._of_pod.get(trial.edits):
             self._of_pod[edits] = of_pod
         fix = self.tested(edits)
-        self._has_fix |= not fix.harm
-        self._has_fix_without_eviction |= not (fix.harm or fix.evicts)
+        self._working += [] if fix.harm else [fix]
         return fix
 
     def _is_as_good(self, first: Edits, edits: Edits) -> bool:
@@ -251,17 +251,17 @@ class RolloutFixProblem(FixProblem[Trial]):
         yield from self._placement_edits()
         yield from self._hold_edits()
         yield from self._priority_edits()
-        is_needed = not self._has_fix_without_eviction
+        is_needed = all(fix.evicts for fix in self._working)
         yield from filter(None, [self._more_room.find_moves(at_any_price=False)])
         if is_needed:
             yield from self._pod_edits(only_corrections=False)
         yield from self._partition_edits()
         if not self.stuck.item.one_per_node:
             yield from filter(None, [self._more_room.find()])
-        if not self._has_fix:
+        if not self._working:
             yield from filter(None, [self._more_room.find_moves(at_any_price=True)])
         # In a large cluster, some stranger could always be scaled down.
-        if not (self._has_fix and Home(self.stuck.pod, self.stuck.cluster).speaks_of_pools):
+        if not (self._working and Home(self.stuck.pod, self.stuck.cluster).speaks_of_pools):
             yield from self._scale_down_edits()
 
     def _stuck_pod_edits(self) -> Iterator[Edits]:
@@ -319,10 +319,7 @@ class RolloutFixProblem(FixProblem[Trial]):
             for rule in rules
             if label not in rule.match_label_keys
         ]
-        honor = [
-            HonorTaints(rule.topology_key) for rule in hard if rule.node_taints_policy != "Honor"
-        ]
-        yield from (tuple(dict.fromkeys(edits)) for edits in (by_revision, honor) if edits)
+        yield from filter(None, [tuple(dict.fromkeys(by_revision)), HonorTaints.for_all(spec)])
 
     def _priority_edits(self) -> Iterator[Edits]:
         """Yield an edit that raises the workload's priority just above that of competing pods."""
@@ -431,9 +428,8 @@ class RolloutFixProblem(FixProblem[Trial]):
                 by_size = sorted(beside, key=lambda edit: size([edit]))
                 sets += combinations(by_size[-2 * _MAX_PODS_SCALED_DOWN :], count)
         for edits in sorted(filter(frees_enough, sets), key=size)[:_MAX_SCALE_DOWN_REPLAYS]:
-            yield edits
-            if not (self.simulate(edits).run.outcome.stops or self.tested(edits).harm):
-                return
+            if not any(ScaleDown.code in fix.codes for fix in self._working):
+                yield edits
 
     def _possible_scale_downs(self) -> Iterator[ScaleDown]:
         """Yield possible scale-downs of other workloads, each by one pod or a few.
