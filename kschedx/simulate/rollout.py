@@ -115,14 +115,14 @@ class Rollout(Record):
         change = change_and_delete if self.deletes_old_pods else Simulation.apply_workloads
         change(simulation, self.first_changes)
         simulation.run(None if self.until is None else partial(self.until, world))
-        simulated = SimulatedRollout(self, choices, world)
+        simulated = SimulatedRollout(self, choices, simulation)
         for before, step in pairwise(self.steps):
             resized = before.templates == step.templates and simulated.complete
             self._let_abort(simulation)
             simulation.wait()
             change(simulation, (step,))
             simulation.run()
-            simulated = SimulatedRollout(self, choices, world, resized)
+            simulated = SimulatedRollout(self, choices, simulation, resized)
         if self.through_abort:
             self._let_abort(simulation)
         if world.autoscaling is not None and not simulated.complete:
@@ -149,10 +149,14 @@ class SimulatedRollout(Record, dict=True):
 
     rollout: Rollout
     choices: Choices
-    world: World
-    """The final state of the cluster, which must not be changed any more."""
+    simulation: Simulation
     resized: bool = False
     """Whether the last change only scales a workload whose rollout was already complete."""
+
+    @cached_property
+    def world(self) -> World:
+        """The final state of the cluster. Whoever lets the simulation go on changes it."""
+        return self.simulation.world
 
     @cached_property
     def owner(self) -> Owner:

@@ -97,7 +97,8 @@ def test_one_unavailable_node_is_not_blamed_for_a_full_pool(tmp_path, spec):
 def test_amount_for_a_rollout_says_that_pending_pods_take_part_of_it():
     screen = flat(ask("simulate-upgrade", "deploy/checkout", *EXAMPLE).out)
 
-    assert "1. Add 5 nodes to pool general (m6i.2xlarge). That includes room for 9 pods" in screen
+    assert "1. Add 5 nodes to pool general (m6i.2xlarge). The rollout then completes." in screen
+    assert "That includes room for 9 pods that are Pending now." in screen
 
 
 def test_selector_of_a_replaced_pool_gets_its_successor(tmp_path):

@@ -54,6 +54,11 @@ BUILT = {
         "simulate-upgrade deploy/web --requests cpu=1300m",
         "raise-quota",
     ),
+    "quota of a rollout under a budget": (
+        [*ROOMY, quota(requests_cpu="13"), budget("web", "web", maxUnavailable=1)],
+        "simulate-upgrade deploy/web --requests cpu=1300m",
+        "raise-quota",
+    ),
     "second quota behind the first": (
         [*ROOMY, quota(requests_cpu="13"), quota(pods="14")],
         "simulate-upgrade deploy/web --replicas 20",

@@ -60,7 +60,6 @@ from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.course import next_rollout
 from kschedx.simulate.end_state import with_moves
 from kschedx.simulate.outcome import Outcome
-from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import key_of
 
@@ -203,7 +202,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         after = self.simulate(fix.edits)
         if fix.outcome and after.run.outcome is RolloutOutcome.COMPLETES:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
-                stop = next_rollout(Simulation(after.worst.world), after.worst.item)
+                stop = next_rollout(after.worst.simulation, after.worst.item)
                 return replace(fix, outcome=replace(fix.outcome, next_rollout=stop))
         return fix
 
