@@ -2,7 +2,7 @@
 
 `python -m tests.judges.karpenter.pool_changes ORACLE SEED COUNT` draws clusters with narrow
 NodePools until COUNT of them print such a change. It applies the printed commands, and launches
-what Karpenter orders, pass after pass. Of Karpenter's random results, the worst counts.
+what Karpenter orders, pass after pass. The worst of its results must reach the best outcome.
 """
 
 import copy
@@ -27,7 +27,15 @@ from tests.judges.karpenter.generate.cluster import of_kind
 from tests.judges.karpenter.generate.families import FAMILIES, case
 from tests.judges.karpenter.generate.node_pools import template_of
 from tests.judges.karpenter.generate.nodes import Machine, claimed
-from tests.judges.karpenter.generate.words import AWS, CAPACITY, POOL, TYPE, ZONES, requirement
+from tests.judges.karpenter.generate.words import (
+    AWS,
+    CAPACITY,
+    POOL,
+    TYPE,
+    ZONES,
+    condition,
+    requirement,
+)
 from tests.judges.kube_scheduler.generate.draw import ZONE, Draw, Object, name_of
 from tests.loading import read_text
 
@@ -51,8 +59,15 @@ def narrow_cases(seed: str) -> Iterator[Object]:
                 for pool in of_kind("NodePool", drawn["objects"]):
                     _narrow(Draw(f"{drawn['id']}/{name_of(pool)}"), pool)
                 for pod in of_kind("Pod", drawn["objects"]):
-                    pod["spec"]["schedulerName"] = "default-scheduler"
+                    _hand_to_scheduler(pod)
                 yield drawn
+
+
+def _hand_to_scheduler(pod: Object) -> None:
+    """Let kube-scheduler try the pod. Karpenter waits for its mark, and the oracle runs none."""
+    pod["spec"]["schedulerName"] = "default-scheduler"
+    if not pod["spec"].get("nodeName") and not pod["status"].get("conditions"):
+        pod["status"]["conditions"] = [condition("PodScheduled", "False", "Unschedulable")]
 
 
 def _narrow(draw: Draw, pool: Object) -> None:
@@ -85,7 +100,7 @@ def printed_changes(drawn: Object) -> Iterator[Object]:
             changed = copy.deepcopy(drawn)
             for command in fix.commands:
                 _run(shlex.split(command), changed["objects"])
-            promise = {"pods": pods, "placed": fix.outcome.placed, "fix": fix.text}
+            promise = {"pods": pods, "placed": fix.outcome.best.placed, "fix": fix.text}
             yield changed | {"promise": promise | {"codes": fix.codes}}
         if changes:
             return

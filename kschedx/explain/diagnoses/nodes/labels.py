@@ -258,7 +258,9 @@ class NoMatchingNode(Diagnosis):
         unmet, nodes = _unmet(evidence), evidence.funnel.left_nodes
         allowed = evidence.scope if evidence.funnel.excluded else ""
         if any(group.stage is Stage.VOLUMES for group in evidence.funnel.excluded):
-            allowed = " that can reach its volume"
+            zone, *others = {evidence.cluster.nodes[n].labels.get(ZONE, "") for n in nodes} or {""}
+            place = f" in zone {zone}" if zone and not others else ""
+            allowed = f"{place} that can reach its volume"
         if not unmet:
             return f"no node{allowed} meets all of its rules for node labels"
         plain = unmet[0].operator in ("In", "Exists")
