@@ -140,7 +140,7 @@ def test_eck_stops_no_pod_for_a_request_above_its_limit(run):
 
     assert "ECK replaces no pod while a request is above its limit" in text
     assert (code, "above its limit of 1" in checked) == (1, True)
-    assert "Set limits.cpu to 2 in container elasticsearch. Its pods are then created" in checked
+    assert "Set limits.cpu to 2 in container elasticsearch. The rollout then completes" in checked
 
 
 @pytest.mark.parametrize("is_read", [True, False])
