@@ -37,6 +37,7 @@ RECORDINGS = {
         "after changes id maxSurge maxUnavailable new promote reached replicaSets rollout room "
         "stable"
     ),
+    "conformance/cluster-autoscaler-*": Keys("case verdicts"),
     "conformance/databases/*": Keys(
         "after before commands deleted fixed id lags lowest lowest_with_fix new old paste "
         "rolled_back stuck trouble version",

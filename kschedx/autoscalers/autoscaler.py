@@ -40,6 +40,14 @@ class AddedNode(Record):
     pods: tuple[str, ...]
     delay_seconds: Seconds = 0
     """The time for which the autoscaler waits before it orders the node."""
+    is_contested: bool = False
+    """Whether pods compete for the nodes that its group may get, so that chance can matter."""
+    doubt: str = ""
+    """The name of an unknown node group that may grow for its pods instead; usually empty."""
+
+    @property
+    def is_copy(self) -> bool:
+        return self.like is not self.node
 
 
 def new_names(cluster: ClusterView) -> Iterator[str]:

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.api.cluster_autoscaler import DAEMON_POD
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node
 from kschedx.api.pod import Affinity, NodeAffinity, Pod, PodStatus, Toleration
@@ -189,6 +190,7 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
     """Yield copies of the static pods of the existing node `like`, for the new `node`.
 
     The name of each copy ends with the new node's name. Its `spec.nodeName` is not set.
+    Pods whose annotation says that every node runs one count too.
     """
     for view in like.pods:
         owner = view.pod.metadata.controller
@@ -198,6 +200,10 @@ def static_pods(node: Node, like: NodeView) -> Iterator[Pod]:
             name = f"{pod.name.removesuffix(f'-{like.name}')}-{node.name}"
             metadata = replace(pod.metadata, name=name, owner_references=(of_node,))
             yield replace(pod, metadata=metadata)
+        elif view.pod.metadata.annotations.get(DAEMON_POD) == "true" and not _set_of(view.pod):
+            pod = view.pod.as_replacement()
+            name = f"{pod.name}-{node.name}"
+            yield replace(pod, metadata=replace(pod.metadata, name=name, owner_references=()))
 
 
 def _set_of(pod: Pod) -> str:

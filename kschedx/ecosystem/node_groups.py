@@ -13,6 +13,8 @@ OWN_LABEL: Final = "kschedx.io/node-group"
 The name is spelled as in Cluster Autoscaler's status. kschedx adds this label to redacted and
 simulated nodes, because the names of these nodes do not reveal their group.
 """
+PROPOSED_GROUP: Final = "new:"
+"""The start of the name of a node group that a fix proposes."""
 GKE_POOL: Final = "cloud.google.com/gke-nodepool"
 GROUP_LABELS: Final = (
     "eks.amazonaws.com/nodegroup",

@@ -42,15 +42,26 @@ class NodeGroupSearch(Record):
         plenty = len(self.outcomes.cluster.waiting) + (waiting.wanted if waiting else 0)
         most: GroupEdits = tuple(dict.fromkeys(self._maxima(suitable, plenty)))
         guess = self._guess(most) if most else ()
-        if (first := self.outcomes.of(guess, self.pod)) is None or waiting is None:
+        if (first := self.outcomes.at_best(guess, self.pod)) is None or waiting is None:
             return guess
-        if not first.reaches_goal:
+        if not (first.reaches_goal and self._progress(guess)[:1] == (True,)):
             most = self._with_new_groups(most, plenty)
-        goal = self._progress(guess if first.reaches_goal else most)
-        if goal <= _progress(waiting):
-            return guess if _progress(first) > _progress(waiting) else ()
-        edits = guess if self._progress(guess) >= goal else most
-        return cast("GroupEdits", least(edits, lambda fewer: self._progress(fewer) >= goal))
+            goal = max(self._progress(most), _progress(waiting))
+        else:
+            goal = self._progress(guess)
+
+        def may_do(edits: Edits) -> bool:
+            quick = self.outcomes.at_best(edits, self.pod)
+            return quick is not None and _progress(quick) >= goal
+
+        def is_enough(edits: Edits) -> bool:
+            return may_do(edits) and self._progress(edits) >= goal
+
+        if goal == _progress(waiting):
+            return guess if self._progress(guess) > goal else ()
+        low = cast("GroupEdits", least(guess if may_do(guess) else most, may_do))
+        larger = (tuple(replace(e, after=e.after + more) for e in low) for more in (0, 1, 2, 4))
+        return cast("GroupEdits", least(next(filter(is_enough, larger), most), is_enough))
 
     def _progress(self, edits: Edits) -> tuple[int, ...]:
         outcome = self.outcomes.of(edits, self.pod)
@@ -99,9 +110,15 @@ class NodeGroupSearch(Record):
             if outcome is None or outcome.stop is None or outcome.not_checked:
                 break
             larger = ((*edits, new) for new in self._new_groups(outcome.stop.pod, size))
-            helping = (more for more in larger if self._progress(more) > _progress(outcome))
-            edits = next(helping, edits)
+            helping = (more for more in larger if self._helps(more, outcome))
+            if (better := next(helping, None)) is None:
+                break
+            edits = better
         return edits
+
+    def _helps(self, edits: Edits, without: Outcome) -> bool:
+        quick = self.outcomes.at_best(edits, self.pod)
+        return _progress(quick or without) > _progress(without) < self._progress(edits)
 
     def _new_groups(self, key: str, size: int) -> Iterator[NodeGroupEdit]:
         cluster = self.outcomes.cluster

@@ -23,6 +23,7 @@ class Outcomes:
         self.control_plane = control_plane
         self.cluster = cluster
         self._known: dict[tuple[str, Edits], Outcome | None] = {}
+        self._at_best: dict[tuple[str, Edits], Outcome] = {}
 
     def of(self, edits: Edits, pod: Pod) -> Outcome | None:
         """Return how far the pod's workload gets with these edits; None at the work limit."""
@@ -37,6 +38,13 @@ class Outcomes:
         course = self._course(edits, pod)
         outcome = course.outcome(then_restart=bool(edits))
         return with_moves(outcome, moved_pods(edits), course.before)
+
+    def at_best(self, edits: Edits, pod: Pod) -> Outcome | None:
+        """Like `of`, but from one order of events, which rules out most trials of a search."""
+        if (key := (pod.key, edits)) not in self._known and key not in self._at_best:
+            with Allowance(SearchKind.ROLLOUT_OF_FIX):
+                self._at_best[key] = self._course(edits, pod).first_outcome()
+        return self._known.get(key) or self._at_best.get(key)
 
     def among_all(self, pod: Pod) -> Outcome | None:
         """Return the outcome of waiting from one simulation, which all workloads share."""

@@ -38,7 +38,11 @@ class PoolFixSearch(Record):
     def _of_node_groups(self, scale_up: ScaleUp) -> dict[str, Fixes]:
         if self.outcomes is None or pools_of(self.cluster).status is None or scale_up.reason:
             return {}
-        edits = NodeGroupSearch(self.pod, self.outcomes).run(scale_up.suitable_groups)
+        # The pods of one controller get the same edits, and so share the simulations.
+        pods, owner = (v.pod for v in self.cluster.waiting.values()), self.pod.metadata.controller
+        first = next((pod for pod in pods if owner and pod.metadata.controller == owner), self.pod)
+        first = first if first.namespace == self.pod.namespace else self.pod
+        edits = NodeGroupSearch(first, self.outcomes).run(scale_up.suitable_groups)
         if not edits:
             return {}
         names = (a.name for a in scale_up.answers if a.name.startswith(f"{edits[0].group} in "))

@@ -6,8 +6,9 @@ to start. A broken autoscaler adds none. Nodes are never removed.
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache, partial
+from itertools import islice
 from typing import Final
 
 from kschedx.api.meta import Object
@@ -19,11 +20,13 @@ from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.needs import Need, NeedKind
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
 from kschedx.simulate import nodes
 from kschedx.simulate.actors import Failure
+from kschedx.simulate.bystanders import may_get
 from kschedx.simulate.control_plane import Autoscaling
 from kschedx.simulate.events import AUTOSCALER
 from kschedx.simulate.live_pod import LivePod
@@ -60,6 +63,9 @@ def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
         return
     by_owner, model = dict[object, ScaleUp | None](), _model_now(world)
     for live in pods:
+        if group := _unknown_group_that_matters(world, live):
+            why = f"other waiting pods may get nodes of node group {group}, which has none to go by"
+            world.not_checked.setdefault(live.key, why)
         if not live.node and not live.terminal and live.key not in world.not_checked:
             key = (live.owner, live.revision) if live.owner is not None else live.key
             if key not in by_owner:
@@ -69,6 +75,22 @@ def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
                     f"it depends on whether {answer.autoscaler} adds a node"
                 )
                 world.unknown_scale_ups[live.key] = answer
+
+
+def _unknown_group_that_matters(world: World, live: LivePod) -> str:
+    """Return an unknown node group that could change whether the pod gets a node; else "".
+
+    It may take the pods that keep this one off a new node, or those that its node came for.
+    """
+    owner, ordered = world.store.workload_of(live), world.ordered_for
+    if live.node:
+        group, _ = ordered.get(live.node, ("", ()))
+        return "" if not group or any(owner in owners for _, owners in ordered.values()) else group
+    for name, (group, owners) in ordered.items():
+        node = world.cluster.nodes.get(name)
+        if group and node and owners != {owner} and may_get(live.view, node):
+            return group
+    return ""
 
 
 def unknown_scale_up(world: World, pod: PodView, model: _Model | None = None) -> ScaleUp | None:
@@ -98,6 +120,20 @@ def scale_up(world: World, pod: Pod, model: _Model | None = None) -> ScaleUp | N
     if failure is None or not failure.is_certain:
         return answer
     return replace(answer, trouble=f"it {failure.state}" if failure.state else failure.message)
+
+
+def _least_favourable_first(
+    world: World, plans: Sequence[Sequence[AddedNode]], waiting: Mapping[str, LivePod]
+) -> Sequence[Sequence[AddedNode]]:
+    """Sort the plans by the pods under test that they serve, then by the nodes that these lose."""
+    own = {k: live for k, live in waiting.items() if world.store.workload_of(live) in world.watched}
+    one_of_each = {live.owner: live.view for live in own.values()}.values()
+
+    def merit(plan: Sequence[AddedNode]) -> tuple[int, int]:
+        usable = (any(may_get(pod, NodeView(each.node)) for pod in one_of_each) for each in plan)
+        return sum(key in own for each in plan for key in each.pods), -sum(usable)
+
+    return sorted(plans, key=merit) if plans[1:] else plans
 
 
 class _Chances(Record):
@@ -170,7 +206,9 @@ class AutoscalerLoop:
             return
         asked = {pod.key for pod in pods}
         plans = world.shared(AUTOSCALER, lambda: self._autoscaling.of(self._cluster()).plans(pods))
-        world.scale_up_varies |= len(plans) > 1
+        world.scale_up_varies |= any(each.is_contested for plan in plans for each in plan)
+        plans = _least_favourable_first(world, plans, waiting)
+        copies: dict[Seconds, list[AddedNode]] = {}
         for ordered in plans[world.choose(len(plans)) if plans[1:] else 0]:
             # Karpenter plans for every pending pod, also for those that have had their nodes.
             if asked.isdisjoint(ordered.pods):
@@ -179,7 +217,14 @@ class AutoscalerLoop:
             self._starting_nodes[ordered.node.name] = ordered
             self.nodes_ordered += 1
             due = world.now + ordered.delay_seconds + self._autoscaling.node_start_seconds
-            world.event_queue.add(due, AUTOSCALER, partial(self._join, ordered))
+            if ordered.is_copy:  # Cluster Autoscaler orders them at once, and for no certain pod
+                copies.setdefault(due, []).append(ordered)
+                owners = {world.store.workload_of(waiting[k]) for k in ordered.pods if k in waiting}
+                world.ordered_for[ordered.node.name] = ordered.doubt, owners
+            else:
+                world.event_queue.add(due, AUTOSCALER, partial(self._join, [ordered]))
+        for due, together in copies.items():
+            world.event_queue.add(due, AUTOSCALER, partial(self._join, together))
 
     def _may_add_for(self, pod: Pod) -> bool:
         """Return False for a pod that gets no node as long as only pods change.
@@ -234,14 +279,15 @@ class AutoscalerLoop:
         ]
         return cluster_now(world).with_objects([*coming, *placed])
 
-    def _join(self, ordered: AddedNode) -> None:
-        """Add an ordered node to the cluster once it has started."""
+    def _join(self, together: Sequence[AddedNode]) -> None:
+        """Add ordered nodes to the cluster once they have started."""
         world = self._world
-        del self._starting_nodes[ordered.node.name]
-        live = next(
-            (world.store.pods[key] for key in ordered.pods if key in world.store.pods), None
-        )
-        if live is not None:
-            world.record("node-added", live, ordered.node.name)
-        world.scaled_up[ordered.node.name] = ordered.node
-        nodes.add(world, ordered.node, ordered.like)
+        for ordered in together:
+            del self._starting_nodes[ordered.node.name]
+            world.scaled_up[ordered.node.name] = ordered.node
+            for live in islice(filter(None, map(world.store.pods.get, ordered.pods)), 1):
+                world.record("node-added", live, ordered.node.name)
+        if together[0].is_copy:
+            nodes.add_together(world, [(each.node, each.like) for each in together])
+        else:
+            nodes.add(world, together[0].node, together[0].like)

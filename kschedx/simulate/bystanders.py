@@ -77,14 +77,15 @@ def _contested_nodes(world: World) -> Iterator[str]:
         fullest = NodeView(node.node, (*first, *came))
         arrivals = [event.pod.view for event in new if event.node == name]
         for pod in pods:
-            if not _may_get(pod, node):
+            if not may_get(pod, node):
                 continue
             if not fullest.has_room_for(pod) or any(_interacts(pod, each) for each in arrivals):
                 yield name
             fullest = fullest.with_pod(pod)
 
 
-def _may_get(pod: PodView, node: NodeView) -> bool:
+def may_get(pod: PodView, node: NodeView) -> bool:
+    """Return whether the node's labels and lasting taints allow the pod."""
     taints = untolerated_taints(lasting_taints(node.node), pod.pod.spec.tolerations)
     return not taints and RequiredNodeAffinity.of(pod.pod).matches(node)
 

@@ -26,6 +26,8 @@ from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
 
 _LACKS: Final = (StopCode.NO_NODE, StopCode.REFUSED, StopCode.CANNOT_START)
+_SAMPLES: Final = (282475249, 1622650073)
+"""The seeds of the further orders of events that are drawn if pods compete for new nodes."""
 _SHARE_OF_WAITING: Final = 2
 """The work for the outcomes of all waiting pods, as a multiple of that for one detail."""
 
@@ -60,11 +62,17 @@ class Course(Record):
         """Simulate the least favourable order of events, and others if they can differ."""
         choices = Choices()
         simulation, first = self._run(self.control_plane.without_ties, choices)
+        if simulation.world.scale_up_varies:  # new nodes wake all pods at once, the oldest first
+            simulation, first = self._run(self.control_plane.without_ties, Choices(), by_age=True)
         others = list(self._other_outcomes(first, simulation.world))
         outcome = Outcome.worst_of([first, *others])
         if then_restart and self.item and outcome.stop is None and outcome.reaches_goal:
             return replace(outcome, next_rollout=next_rollout(simulation, self.item))
         return outcome
+
+    def first_outcome(self) -> Outcome:
+        """Simulate only one unfavourable order of events, with the oldest pods first."""
+        return self._run(self.control_plane.without_ties, Choices(), by_age=True)[1]
 
     def outcome_in(self, world: World) -> Outcome:
         """Return the outcome in a simulation that has ended."""
@@ -78,13 +86,21 @@ class Course(Record):
             yield self._run(self.control_plane.without_ties, other)[1]
         if first.victims or not first.reaches_goal or world.scale_up_varies:
             yield self._run(self.control_plane, Choices(last=True))[1]
+        is_enough = detail_limit()
+        for seed in _SAMPLES if world.scale_up_varies else ():
+            if not is_enough():
+                choices = Choices(sample=seed)
+                yield self._run(self.control_plane.without_ties, choices, by_age=True)[1]
 
-    def _run(self, plane: ControlPlane, choices: Choices) -> tuple[Simulation, Outcome]:
+    def _run(
+        self, plane: ControlPlane, choices: Choices, *, by_age: bool = False
+    ) -> tuple[Simulation, Outcome]:
         world = World(plane, self.snapshot, Timing(), choices=choices)
         stored = world.store.workloads.get(self.owner)
         if self.item is None and stored is not None and not stored.members:
             del world.store.workloads[self.owner]  # its pods stay as they are
         world.watched.add(self.owner)
+        world.keeps_first_order = True
         own = {live.key for live in pods_under(self.owner, world.store)}
 
         def is_late(pod: PodView) -> bool:
@@ -93,7 +109,7 @@ class Course(Record):
         simulation, end = Simulation(world), CertainEnd(self.owner)
         for name in self.in_turn:
             nodes.cordon(world, name)
-        simulation.start(is_late)
+        simulation.start(None if by_age else is_late)
         simulation.apply_workloads([self.item] if self.item else [])
         for name in self.in_turn:
             nodes.uncordon(world, world.cluster.nodes[name].node)

@@ -6,6 +6,7 @@ pkg/controller/podgc/gc_controller.go (v1.35.4).
 Differences: a cordoned node is tainted immediately. Removing a node immediately removes its pods.
 """
 
+from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
@@ -51,13 +52,12 @@ def uncordon(world: World, node: Node) -> None:
     Pending pods are retried after each of the two changes.
     """
     schedulable = node.with_cordon(unschedulable=False)
-    _write_with_temporary_taint(world, schedulable, UNSCHEDULABLE)
+    _write(world, _tainted(schedulable, UNSCHEDULABLE))
+    world.event_queue.add(world.now, CLIENT, partial(_write, world, schedulable))
 
 
-def _write_with_temporary_taint(world: World, node: Node, taint: Taint) -> None:
-    taints = (*node.spec.taints, taint)
-    _write(world, replace(node, spec=replace(node.spec, taints=taints)))
-    world.event_queue.add(world.now, CLIENT, partial(_write, world, node))
+def _tainted(node: Node, taint: Taint) -> Node:
+    return replace(node, spec=replace(node.spec, taints=(*node.spec.taints, taint)))
 
 
 def add(world: World, node: Node, like: Node) -> None:
@@ -65,9 +65,26 @@ def add(world: World, node: Node, like: Node) -> None:
 
     Its static pods, volume drivers and devices are copied from the existing node `like`.
     """
+    _register(world, node, like, _NOT_READY_TAINT)
+    world.event_queue.add(world.now, CLIENT, partial(_write, world, node))
+
+
+def add_together(world: World, new: Sequence[tuple[Node, Node]]) -> None:
+    """Add nodes that get their DaemonSet pods first, and then all open at the same moment."""
+
+    def open_all() -> None:
+        for node, _ in new:
+            _write(world, node)
+
+    for node, like in new:
+        _register(world, node, like, UNSCHEDULABLE)
+    world.event_queue.add(world.now, CLIENT, open_all)
+
+
+def _register(world: World, node: Node, like: Node, taint: Taint) -> None:
     world.new_nodes.add(node.name)
     world.set_objects(drivers_objects(node.name, like.name, world.snapshot))
-    _write_with_temporary_taint(world, node, _NOT_READY_TAINT)
+    _write(world, _tainted(node, taint))
     before = world.initial.cluster.nodes.get(like.name)
     for pod in static_pods(node, before) if before is not None else ():
         if world.create(pod, owner_of(pod.metadata)):

@@ -104,6 +104,8 @@ def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
     one, another = world.store.pods.get(entry.key), world.store.pods.get(other.key)
     if one is None or another is None or one.owner == another.owner:
         return entry
+    if world.keeps_first_order and world.initial.has(one) and world.initial.has(another):
+        return entry
     if world.watched.isdisjoint(map(world.store.workload_of, (one, another))):
         return entry
     decisions = _session(world, (one.view, another.view))
@@ -193,9 +195,10 @@ def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
         return winners[0]
     order = sorted(winners)
     if world.store.workload_of(live) not in world.watched:
-        # Least favourable: other pods take the nodes that were freed, the latest first.
+        # Least favourable: other pods take the nodes that were freed, the latest first, or added.
         freed = [event.node for event in world.events if event.code == "stopped"]
         latest = {node: index for index, node in enumerate(freed)}
+        latest |= {n: 0 for n, (_, owners) in world.ordered_for.items() if owners & world.watched}
         order.sort(key=lambda node: -latest.get(node, -1))
     return order[world.choose(len(order))]
 

@@ -95,7 +95,8 @@ class Simulation:
             world.cluster.waiting.values(),
             key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
         )
-        waiting = self._choose_queue_order(waiting)
+        if is_late is not None or not world.keeps_first_order:
+            waiting = self._choose_queue_order(waiting)
         if is_late is not None:
             waiting.sort(key=lambda view: (-view.priority, is_late(view)))
         for view in waiting:

@@ -154,7 +154,11 @@ class World:
         self.unknown_scale_ups: dict[str, ScaleUp] = {}
         """The pods that are not checked because an autoscaler may or may not add a node."""
         self.scale_up_varies = False
-        """Whether an autoscaler has chosen by chance, in a way that may matter."""
+        """Whether pods have competed for an autoscaler's nodes, so that chance may matter."""
+        self.ordered_for: dict[str, tuple[str, set[Owner | None]]] = {}
+        """For each node of Cluster Autoscaler, its `AddedNode.doubt` and its pods' workloads."""
+        self.keeps_first_order = False
+        """Whether the pods that wait at second 0 keep their given order in the queue."""
         self.undecided: dict[str, str] = {}
         """The reasons why the fate of other workloads' Pending pods is unknown, by pod."""
         self.taken_by_undecided: frozenset[str] = frozenset()

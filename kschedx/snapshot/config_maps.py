@@ -22,6 +22,7 @@ from kschedx.api.errors import KschedxError
 from kschedx.api.kueue import ADMISSION_GATES, SETTINGS_MAP, KueueSettings
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import StringMap
+from kschedx.api.node import Node
 from kschedx.api.record import replace
 from kschedx.api.volcano import ACTIONS, PLUGINS
 from kschedx.ecosystem.event_phrases import only_phrases
@@ -37,6 +38,8 @@ def _yaml_values(text: str, name: str) -> Iterator[Any]:
 
 
 _KEY: Final = "status"
+_TEMPLATE: Final = "template of "
+"""The start of keys that no real ConfigMap can have, and that `trim_to_status` drops."""
 _MARK: Final = ("autoscalerStatus", "nodeGroups")
 _TIME: Final = lazy_compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:\.\d+)? ?([+-]\d\d:?\d\d)?")
 
@@ -107,6 +110,17 @@ def with_node_groups(
         return data
     changed = replace(status, node_groups=tuple(change(status.node_groups)))
     return data | {_KEY: msgspec.json.encode(changed).decode()}
+
+
+def template_entry(group: str, node: Node) -> StringMap:
+    """Return an entry for the status's ConfigMap with the node of a group that a fix proposes."""
+    return {f"{_TEMPLATE}{group}": msgspec.json.encode(node).decode()}
+
+
+def template_in(data: StringMap, group: str) -> Node | None:
+    """Return the node of a `template_entry`, which has the name of the node that it is like."""
+    text = data.get(f"{_TEMPLATE}{group}")
+    return msgspec.json.decode(text, type=Node) if text else None
 
 
 KUEUE_FILE: Final = "controller_manager_config.yaml"

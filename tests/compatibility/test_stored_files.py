@@ -29,6 +29,7 @@ SNAPSHOTS = {
     "12502a2a/reports.json": ("12502a2a/reports.json", 1),
     "bfe5784a/kubelet-features.json": ("bfe5784a/kubelet-features.json", 1),
     "bd3462d4/admission.json": ("bd3462d4/admission.json", 0),
+    "c5301bc5/autoscalers.json": ("c5301bc5/autoscalers.json", 1),
 }
 
 

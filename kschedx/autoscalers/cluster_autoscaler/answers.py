@@ -8,6 +8,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.words import format_count, join_names
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
+from kschedx.autoscalers.cluster_autoscaler.empty_groups import why_unusable
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup, node_groups
 from kschedx.autoscalers.cluster_autoscaler.next_node import NextNodes
 from kschedx.autoscalers.cluster_autoscaler.orchestrator import Orchestrator, Run
@@ -72,24 +73,44 @@ class NodeGroupAnswers(Autoscaler):
         """Return the nodes that each random choice leads to, those for the fewest pods first."""
         if self._stopped:
             return [()]
-        runs = self._orchestrator(self._to_help(map(self._cluster.view, pods))).orders()
-        runs.sort(key=lambda run: len(run.packing.placed))
-        if len(runs[0].packing.placed) == len(runs[-1].packing.placed) and not any(
+        kinds = self._to_help(map(self._cluster.view, pods))
+        runs = sorted(self._orchestrator(kinds).orders(), key=lambda run: len(run.packing.placed))
+        is_tight = len(runs[0].packing.placed) < len(runs[-1].packing.placed) or any(
             run.fills(group) for run in runs for group in run.counts
-        ):
-            del runs[1:]  # only the zones or the sizes of the nodes differ
-        distinct = {frozenset(run.counts.items()): run for run in reversed(runs)}
-        by_key = {pod.key: pod for pod in pods}
-        return [list(self._nodes_of(run, by_key)) for run in runs if run in distinct.values()]
+        )
+        # With room to spare, only the zones or the sizes of the nodes differ.
+        distinct = {frozenset(run.counts.items()): run for run in runs[::-1] if is_tight}
+        runs = [run for run in runs if run in distinct.values()] or runs[:1]
+        interact = len(self._cluster.waiting) > 1 and not (len(kinds) == 1 and kinds[0].is_local)
+        is_contested = bool(runs[1:]) or (is_tight and interact)
+        return [list(self._nodes_of(run, kinds, is_contested=is_contested)) for run in runs]
 
-    def _nodes_of(self, run: Run, pods: Mapping[str, Pod]) -> Iterator[AddedNode]:
-        on_node: dict[str, list[str]] = {name: [] for name in run.packing.added}
-        for key, name in run.packing.placed.items():
-            on_node.get(name, []).append(key)
+    def _nodes_of(
+        self, run: Run, kinds: Sequence[EqualPods], *, is_contested: bool
+    ) -> Iterator[AddedNode]:
+        on_node: dict[str, list[Pod]] = {name: [] for name in run.packing.added}
+        for pod in (pod for equal in kinds for pod in equal.pods):
+            on_node.get(run.packing.placed.get(pod.key, ""), []).append(pod.pod)
         for name, template in run.packing.added.items():
-            delay = min((self._delay_left(pods[key]) for key in on_node[name]), default=0)
-            node = run.packing.node(name).node
-            yield AddedNode(node, template.like.node, tuple(on_node[name]), delay)
+            pods = on_node[name]
+            yield AddedNode(
+                run.packing.node(name).node,
+                template.like.node,
+                tuple(pod.key for pod in pods),
+                delay_seconds=min(map(self._delay_left, pods), default=0),
+                is_contested=is_contested,
+                doubt=next(filter(None, map(self._unknown_group_for, pods)), ""),
+            )
+
+    @cached_property
+    def _unknown_groups(self) -> list[NodeGroup]:
+        """The groups that may grow, and have no node to copy."""
+        templates = self._templates(frozenset())
+        return [group for group in self._groups if group.headroom and not templates[group]]
+
+    def _unknown_group_for(self, pod: Pod) -> str:
+        groups, snapshot = self._unknown_groups, self._cluster.snapshot
+        return next((group.name for group in groups if not why_unusable(group, pod, snapshot)), "")
 
     def _delay_left(self, pod: Pod) -> int:
         if not (delay := delay_of(pod)):
@@ -166,14 +187,25 @@ class NodeGroupAnswers(Autoscaler):
     ) -> ScaleUp:
         """Return the answer for equal pods that a new node would take, if they got it."""
         pod, willing = equal.pods[0], [group for group, each in answers.items() if not each.reason]
-        gained = [run.groups_of(equal) for run in self._ends]
+        # Which of a controller's pods get the last nodes is chance, so they share one answer.
+        owner = pod.namespace, pod.pod.metadata.controller or pod.key
+        family = [
+            each
+            for each in dict.fromkeys(self._equal_to.values())
+            if (each.pods[0].namespace, each.pods[0].pod.metadata.controller) == owner
+        ]
+        gained = [
+            run.groups_of(equal) or {g for e in family for g in run.groups_of(e) if g in willing}
+            for run in self._ends
+        ]
         caused = [run.groups_grown_for(equal) for run in self._ends]
         if all(got or asked for got, asked in zip(gained, caused, strict=True)):
             groups = set[NodeGroup]().union(*(gained if any(gained) else caused))
             found = self._with_node(found, [g for g in self._groups if g in groups], pod.pod)
             return found if any(gained) else replace(found, trouble="other waiting pods take it")
-        if any(gained) or any(caused):
-            why = "other waiting pods need it too, and chance decides which of them get a node"
+        may_leave = (self._unknown_group_for(each.pods[0].pod) for each in self._equal_to.values())
+        if any(gained) or any(caused) or any(may_leave):
+            why = "other waiting pods need it too, and it is not known which of them get a node"
             lost = {g: GroupAnswer(g.name, why, decided=False) for g in willing}
             return self._declined(found, {**answers, **lost})
         if node := self._free_node(equal):

@@ -25,9 +25,12 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node, owner_of
 from kschedx.cluster.placement import HOSTNAME, ZONE, is_zone_label
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.pools import status_map
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import INSTANCE_TYPE
+from kschedx.ecosystem.node_groups import PROPOSED_GROUP
 from kschedx.ecosystem.node_kinds import GPU_MODEL_LABELS
+from kschedx.snapshot.config_maps import template_in
 from kschedx.snapshot.group_members import with_group_label
 
 _NODE_CRITICAL: Final = "system-node-critical"
@@ -106,6 +109,9 @@ def templates_of(
 
     The first is the smallest one in the zone with the fewest nodes, which clouds fill first.
     """
+    item = status_map(cluster.snapshot) if group.name.startswith(PROPOSED_GROUP) else None
+    if item and (proposed := template_in(item.data, group.name)):
+        return [Template(group, NodeView(proposed, cluster.nodes[proposed.name].pods), cluster)]
     good = list(filter(_is_ready, group.nodes))
     if not group.nodes and group.zone:  # the groups of a pool differ only in their zones
         of_pool = (node for other in groups if other.pool == group.pool for node in other.nodes)

@@ -5,19 +5,18 @@ from collections.abc import Callable, Iterable
 from typing import ClassVar, Self
 
 from kschedx.api.cluster_autoscaler import GroupHealth, NodeGroupStatus
-from kschedx.api.node import Node
+from kschedx.api.meta import StringMap
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import exact
 from kschedx.api.record import replace
 from kschedx.api.words import format_count, join_all
 from kschedx.cluster.pools import status_map
 from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.node_groups import maximum_setting
+from kschedx.ecosystem.node_groups import PROPOSED_GROUP, maximum_setting
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.autoscaler import AutoscalerEdit
 from kschedx.fixes.edits.edit import Step, Wording
-from kschedx.snapshot.config_maps import with_node_groups
-from kschedx.snapshot.group_members import with_group_label
+from kschedx.snapshot.config_maps import template_entry, with_node_groups
 
 Statuses = Iterable[NodeGroupStatus]
 
@@ -79,7 +78,7 @@ class RaiseGroupMaximum(NodeGroupEdit):
 
 
 class AddNodeGroup(NodeGroupEdit):
-    """An edit that gives a pool a group in another zone, or of larger nodes. It starts with one."""
+    """An edit that gives a pool a group in another zone, or of larger nodes."""
 
     code: ClassVar[str] = "add-node-group"
     node: AddNode
@@ -97,15 +96,19 @@ class AddNodeGroup(NodeGroupEdit):
         return self.change
 
     def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
-        name = f"new:{self.node.name.replace('-', ':')}"  # no pool's name may be found in it
+        name = PROPOSED_GROUP + self.node.name.replace(
+            "-", ":"
+        )  # no pool's name may be found in it
         status = NodeGroupStatus(name, GroupHealth("Healthy", max_size=self.after))
-        node, *others = self.node.objects(self.node.names, cluster)
-        assert isinstance(node, Node)
-        larger = cluster.with_objects([with_group_label(node, status), *others])
-        return _with_statuses(larger, lambda groups: (*groups, status))
+        node = self.node.empty_node(cluster).node
+        node = replace(node, metadata=replace(node.metadata, name=self.node.like))
+        return _with_statuses(cluster, lambda groups: (*groups, status), template_entry(name, node))
 
 
-def _with_statuses(cluster: ClusterView, change: Callable[[Statuses], Statuses]) -> ClusterView:
+def _with_statuses(
+    cluster: ClusterView, change: Callable[[Statuses], Statuses], more: StringMap | None = None
+) -> ClusterView:
     item = status_map(cluster.snapshot)
     assert item is not None
-    return cluster.with_objects([replace(item, data=with_node_groups(item.data, change))])
+    data = with_node_groups(item.data, change) | (more or {})
+    return cluster.with_objects([replace(item, data=data)])

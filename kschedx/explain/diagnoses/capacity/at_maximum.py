@@ -10,10 +10,12 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
 from kschedx.api.record import Record, replace
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.cluster.events import events_of
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_kinds import has_addresses_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node, workload_kind
+from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.ecosystem.node_kinds import MORE_SLOTS
 from kschedx.engine.causes.room import TooManyPods
@@ -271,7 +273,8 @@ class AutoscalerHeldBack(LacksRoom):
             group = f"{scale_up.groups} {name}, or of another one that suits the pod"
         limit = "limit" if self.autoscaler == KARPENTER else "maximum size"
         if scale_up.event is not None and scale_up.event.is_cluster_limit:
-            limit, group = "cluster-wide limit", self.autoscaler
+            quota = _capacity_quota(evidence)
+            limit, group = ("limit", quota) if quota else ("cluster-wide limit", self.autoscaler)
         action = action.format(limit=limit, group=group, autoscaler=self.autoscaler)
         is_fault = self.obstacle in (Obstacle.NOT_READY, Obstacle.FAULT)
         approach = Approach.REPAIR if is_fault else Approach.ADD_CAPACITY
@@ -279,6 +282,14 @@ class AutoscalerHeldBack(LacksRoom):
         if any(found.limit_hit for found in evidence.pool_fixes.values()):
             step = replace(step, why_untested="The search for a value stopped at the work limit.")
         yield step
+
+
+def _capacity_quota(evidence: Evidence) -> str:
+    """Return the CapacityQuota that the autoscaler's event names, with its kind; else ""."""
+    events = events_of(evidence.snapshot, evidence.pod, "NotTriggerScaleUp")
+    phrases = filter(None, (event.phrase(Meaning.CLUSTER_LIMIT) for event in events))
+    names = (name for phrase in phrases for name in phrase.names)
+    return next((name.replace("/", " ") for name in names if name.startswith("CapacityQuota/")), "")
 
 
 def _common_group(evidence: Evidence) -> str:

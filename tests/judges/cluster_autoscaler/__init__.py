@@ -1,0 +1,1 @@
+"""Cluster Autoscaler itself as judge: its scale-up is built from its Go module."""
