@@ -13,6 +13,7 @@ from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import join_names
 from kschedx.api.workloads.named_pod import with_copied_resources
+from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.cluster.needs import RETRY_SECONDS, NeedKind
 from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.ownership import rollable_owner
@@ -217,7 +218,9 @@ class PodFixSearch(Record, dict=True):
     def _with_note_on_pool(self, fix: Fix) -> Fix:
         """Say so if the nodes that a fix adds may be the autoscaler's job."""
         scale_up = self.evidence.scale_up
-        if scale_up and scale_up.adds is False and scale_up.obstacle is None:
+        # A maximum that helps is a fix of its own, unless only an event tells of the limit.
+        declines = scale_up and scale_up.adds is False and not scale_up.event
+        if scale_up and declines and scale_up.obstacle in (None, Obstacle.LIMIT):
             edits = (
                 replace(e, by_minimum=True) if isinstance(e, AddNode) else e for e in fix.edits
             )
