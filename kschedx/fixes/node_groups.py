@@ -128,7 +128,9 @@ class NodeGroupSearch(Record):
             pool, labels = home.all_pools.by_node[node.like], dict(node.labels)
             is_new = labels.pop(ZONE, None) not in (None, *pool.zones) or node.room
             if is_new and pool.autoscaler == CLUSTER_AUTOSCALER and not (labels or node.untainted):
-                yield AddNodeGroup(pool.name, 0, size, node)
+                zone = dict(node.labels).get(ZONE) or cluster.nodes[node.like].labels.get(ZONE)
+                in_zone = node.for_zone(zone) if zone and pool.zones[1:] else node
+                yield AddNodeGroup(pool.name, 0, size, in_zone)
 
 
 def _progress(outcome: Outcome) -> tuple[int, ...]:
