@@ -111,7 +111,7 @@ class PodFixSearch(Record, dict=True):
 
     def _sorted_fixes(self, *, thorough: bool) -> Fixes | None:
         manual = self._manual_steps()
-        searched = self._search(thorough=thorough)
+        searched = self._search(thorough=thorough) if thorough or not self._needs_nothing else None
         if searched is None and not manual and not self.evidence.pool_fixes:
             last = self._last_fixes(())
             return Fixes(last) if last else None
@@ -126,6 +126,13 @@ class PodFixSearch(Record, dict=True):
             *(fix for fix in found if all(fix.edits[:1] != step.edits for step in manual)),
         )
         return replace(searched, items=tuple(in_order((*items, *self._last_fixes(items)))))
+
+    @property
+    def _needs_nothing(self) -> bool:
+        """Whether an autoscaler gets all pods a node, so that any other fix would only be noise."""
+        waiting = self.evidence.waiting_outcome if self.evidence.gets_new_node else None
+        is_solved = waiting is not None and waiting.reaches_goal and not waiting.victims
+        return is_solved and wait_step(self.evidence) in self.found.manual_steps
 
     def _tested(self, fix: Fix) -> Fix:
         return self.outcomes.tested(fix, self.evidence.pod) if self.outcomes else fix

@@ -3,6 +3,7 @@
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.work import Allowance, SearchKind
+from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.amounts import least
 from kschedx.fixes.edits.added_nodes import AddNode
@@ -22,12 +23,13 @@ class Outcomes:
     def __init__(self, control_plane: ControlPlane, cluster: ClusterView) -> None:
         self.control_plane = control_plane
         self.cluster = cluster
-        self._known: dict[tuple[str, Edits], Outcome | None] = {}
+        self._known: dict[tuple[Owner | str, Edits], Outcome | None] = {}
         self._at_best: dict[tuple[str, Edits], Outcome] = {}
 
     def of(self, edits: Edits, pod: Pod) -> Outcome | None:
         """Return how far the pod's workload gets with these edits; None at the work limit."""
-        if (key := (pod.key, edits)) not in self._known:
+        owner = None if edits else owner_of(pod.metadata)  # waiting is the same for all its pods
+        if (key := (owner or pod.key, edits)) not in self._known:
             self._known[key] = None
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
                 self._known[key] = self.simulate(edits, pod)
