@@ -29,6 +29,7 @@ from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.investigation import leads_for
 from kschedx.explain.leads.waits import general_needs
+from kschedx.fixes.edits.placement import is_hard
 from kschedx.simulate.actors import Actors, Failure
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
@@ -36,6 +37,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_WORKLOADS: Final = 10
 """Maximum number of workloads whose Pending pods are investigated, the oldest first."""
+
+
+_MAX_PODS: Final = 5
+"""Maximum number of a workload's pods about which the autoscaler's replay is asked."""
 
 
 class BrokenActors(Actors):
@@ -55,15 +60,12 @@ class BrokenActors(Actors):
         self._findings = cache(self._investigate)
 
     def failure(self, need: Need, pod: Pod) -> Failure | None:
-        family = self._family(pod)
+        family = self._alike(pod)
         found = (
             failure._replace(is_certain=whose in (None, family))
             for whose, failure in self._findings(need)
         )
         return max(found, key=lambda each: each.is_certain, default=None)
-
-    def may_fail(self, need: Need) -> bool:
-        return bool(self._findings(need))
 
     def doubt(self, owner: Owner) -> str:
         snapshot, kind = self._snapshot, WORKLOADS_BY_NAME.get(owner.kind)
@@ -108,6 +110,11 @@ class BrokenActors(Actors):
     def _pods(self) -> Mapping[Owner | None, Sequence[Pod]]:
         return pods_by_owner(self._snapshot)
 
+    def _alike(self, pod: Pod) -> object:
+        """Return a key for the pods that ask an actor for the same. Others may fare better."""
+        skews = [rule.max_skew for rule in pod.spec.topology_spread_constraints if is_hard(rule)]
+        return self._family(pod), pod.spec.node_selector, skews
+
     def _family(self, pod: Pod) -> object:
         top = top_controller_of(pod, self._snapshot)
         return (pod.namespace, top.kind, top.name) if top else pod.key
@@ -119,16 +126,19 @@ class BrokenActors(Actors):
     @cached_property
     def _waiting(self) -> list[Evidence]:
         """The evidence about one Pending pod of each workload."""
-        cluster, oldest = self._cluster, dict[object, PodView]()
+        cluster, families = self._cluster, dict[object, list[PodView]]()
         for view in sorted(cluster.waiting.values(), key=_age):
             if self._scheduler.serves(view):
-                oldest.setdefault(self._family(view.pod), view)
-        model = self._autoscaler(cluster) if self._autoscaler and oldest else None
+                families.setdefault(self._family(view.pod), []).append(view)
+        model = self._autoscaler(cluster) if self._autoscaler and families else None
         replay = model.answer if model else None
-        return [
-            Evidence(self._scheduler.attempt(view, cluster), cluster, replay_autoscaler=replay)
-            for view in islice(oldest.values(), _MAX_WORKLOADS)
-        ]
+        found = []
+        for views in islice(families.values(), _MAX_WORKLOADS):
+            # Only a pod for which the replay adds a node can show that the autoscaler does not.
+            served = (each for each in views[:_MAX_PODS] if replay and replay(each.pod).adds)
+            attempt = self._scheduler.attempt(next(served, views[0]), cluster)
+            found.append(Evidence(attempt, cluster, replay_autoscaler=replay))
+        return found
 
     def _investigate(self, need: Need) -> list[tuple[object, Failure]]:
         """Return pairs of a workload that the actor fails and the reason. None stands for all."""
@@ -149,11 +159,14 @@ class BrokenActors(Actors):
             answer = evidence.scale_up if need.kind is NeedKind.NODE else None
             if answer and answer.autoscaler == need.name and answer.event:
                 replay = evidence.replay_autoscaler
-                if answer.retries or (
-                    not answer.event.adds and replay and replay(evidence.pod).adds
-                ):
+                forecast = replay(evidence.pod) if replay and not answer.event.adds else None
+                # A node that is starting may be for other pods than those that the replay picks.
+                is_refused = (
+                    forecast and forecast.adds and forecast.node and not forecast.node.starting
+                )
+                if answer.retries or is_refused:
                     failures.append(Failure(answer.headline, answer.event.message))
-            found += [(self._family(evidence.pod), failure) for failure in failures]
+            found += [(self._alike(evidence.pod), failure) for failure in failures]
         return found
 
 

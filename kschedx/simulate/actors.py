@@ -25,9 +25,6 @@ class Actors:
         """Return why the pod may not get what it needs; None if nothing speaks against that."""
         return None
 
-    def may_fail(self, need: Need) -> bool:
-        return False
-
     def doubt(self, owner: Owner) -> str:
         """Return why a workload may not get the pods that its template describes, or else ""."""
         return ""

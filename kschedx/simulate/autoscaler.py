@@ -6,12 +6,13 @@ to start. A broken autoscaler adds none. Nodes are never removed.
 """
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, partial
 from itertools import islice
 from typing import Final
 
 from kschedx.api.meta import Object
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
@@ -23,9 +24,9 @@ from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
 from kschedx.simulate import nodes
-from kschedx.simulate.actors import Failure
 from kschedx.simulate.bystanders import may_get
 from kschedx.simulate.control_plane import Autoscaling
 from kschedx.simulate.events import AUTOSCALER
@@ -136,6 +137,11 @@ def _least_favourable_first(
     return sorted(plans, key=merit) if plans[1:] else plans
 
 
+def autoscaler_of_node(node: Node) -> str:
+    """Return the name of the autoscaler that has added a node in a simulation."""
+    return KARPENTER if NODE_POOL in node.labels else CLUSTER_AUTOSCALER
+
+
 class _Chances(Record):
     """Whether pods may get a new node, while the nodes and claims are those in `objects`."""
 
@@ -193,7 +199,7 @@ class AutoscalerLoop:
         waiting = self._waiting()
         self._seen = self._state(waiting)
         pods = []
-        for live in self._served(waiting.values()):
+        for live in waiting.values():
             if self._ordered[live.uid] < MAX_NODES_FOR_ONE_POD:
                 pods.append(live.pod)
             else:
@@ -211,7 +217,8 @@ class AutoscalerLoop:
         copies: dict[Seconds, list[AddedNode]] = {}
         for ordered in plans[world.choose(len(plans)) if plans[1:] else 0]:
             # Karpenter plans for every pending pod, also for those that have had their nodes.
-            if asked.isdisjoint(ordered.pods):
+            served = [waiting[key] for key in ordered.pods if key in asked]
+            if not served or self._never_joins(ordered, served):
                 continue
             self._ordered.update(waiting[key].uid for key in ordered.pods if key in waiting)
             self._starting_nodes[ordered.node.name] = ordered
@@ -244,24 +251,14 @@ class AutoscalerLoop:
             known = self._chances.by_pod[pod.key] = pod, self._chances.model.may_add_for(pod)
         return known[1]
 
-    def _served(self, pods: Iterable[LivePod]) -> Iterator[LivePod]:
-        """Yield the pods, except those whose node must come from a broken autoscaler."""
-        world, failures = self._world, dict[object, Failure | None]()
-        needs = {name: Need(NeedKind.NODE, name) for name in (KARPENTER, CLUSTER_AUTOSCALER)}
-        model = _model_now(world)
-        for live in pods:
-            key = (live.owner, live.revision) if live.owner is not None else live.key
-            if key not in failures:
-                may_fail = map(world.actors.may_fail, needs.values())
-                is_asked = self._may_add_for(live.pod) and any(may_fail)
-                answer = scale_up(world, live.pod, model) if is_asked else None
-                need = needs.get(answer.autoscaler) if answer and answer.node else None
-                failures[key] = world.actors.failure(need, live.pod) if need else None
-            failure = failures.get(key)
+    def _never_joins(self, ordered: AddedNode, pods: Sequence[LivePod]) -> bool:
+        """Return whether the node must come from an autoscaler that fails all its pods."""
+        world, need = self._world, Need(NeedKind.NODE, autoscaler_of_node(ordered.node))
+        failures = [world.actors.failure(need, live.pod) for live in pods]
+        for live, failure in zip(pods, failures, strict=True):
             if failure and not failure.is_certain:
                 world.doubt(live, f"it needs a new node, and {failure.message}")
-            if not (failure and failure.is_certain):
-                yield live
+        return all(failure and failure.is_certain for failure in failures)
 
     def _cluster(self) -> ClusterView:
         """Return the cluster as if the ordered nodes had joined and were running their pods."""

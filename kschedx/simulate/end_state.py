@@ -14,9 +14,8 @@ from kschedx.cluster.pools import pool_label
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.karpenter import NODE_POOL
-from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
 from kschedx.engine.scheduler import Scheduler
+from kschedx.simulate.autoscaler import autoscaler_of_node
 from kschedx.simulate.bystanders import Anyway
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.kinds import controller_of
@@ -255,10 +254,7 @@ class EndState(Record, dict=True):
         bound = (event for event in self._events if event.code == "bound")
         used = {e.node for e in bound if self._owns(e) or e.pod.owner in owners}
         nodes = filter(None, map(self.world.scaled_up.get, used))
-        counts = Counter(
-            (pool_label(node), KARPENTER if NODE_POOL in node.labels else CLUSTER_AUTOSCALER)
-            for node in nodes
-        )
+        counts = Counter((pool_label(node), autoscaler_of_node(node)) for node in nodes)
         return (PoolGrowth(pool, count, name) for (pool, name), count in sorted(counts.items()))
 
     def _others_placed(self) -> Iterator[str]:

@@ -134,7 +134,7 @@ def _may_mean_other_pools(event: ScaleUpEvent, forecast: ScaleUp | None, home: H
     if event.reason not in _DECLINED or event.obstacle is None or event.is_cluster_limit:
         return False
     if forecast is not None and forecast.autoscaler == CLUSTER_AUTOSCALER and forecast.reported:
-        is_explained = forecast.adds is False and forecast.obstacle is None
+        is_explained = not forecast.adds and forecast.obstacle is None
         at_limit = Obstacle.LIMIT in forecast.other_obstacles
         others = (
             at_limit
