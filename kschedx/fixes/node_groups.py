@@ -15,6 +15,7 @@ from kschedx.api.record import Record, replace
 from kschedx.cluster.home import Home
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.pools import pools_of
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, GKE_POOL, OWN_LABEL
 from kschedx.fixes.amounts import least
 from kschedx.fixes.edits.edit import Edits, apply_all
@@ -26,6 +27,23 @@ from kschedx.simulate.outcome import Outcome, StopCode
 GroupEdits = tuple[NodeGroupEdit, ...]
 _MAX_NEW_GROUPS: Final = 3
 """The number of new node groups that are tried."""
+
+
+def higher_maxima(
+    suitable: Sequence[NodeGroupStatus], more: int, cluster: ClusterView
+) -> Iterator[NodeGroupEdit]:
+    """Yield an edit for each setting that limits one of these groups."""
+    pools = pools_of(cluster)
+    groups = [*(group for pool in pools.items for group in pool.groups), *pools.empty_groups]
+    for group, status in ((g, s) for g in groups for s in g.statuses if s in suitable):
+        pool = [each for each in groups if each.name == group.name]
+        parts = tuple(part for each in pool for part in each.statuses)
+        like = next(node for each in (group, *pool) for node in each.nodes)
+        name, before = group.name, status.health.max_size
+        if GKE_POOL not in like.labels or any(p.health.max_size != before for p in parts):
+            own = f"{name} in {group.zone}" if group.zone else status.name
+            name, parts = own if parts[1:] else name, (status,)
+        yield RaiseGroupMaximum(name, before, before + more, parts, like.name)
 
 
 class NodeGroupSearch(Record):
@@ -40,7 +58,9 @@ class NodeGroupSearch(Record):
         if waiting and not (waiting.stop and waiting.stop.code is StopCode.NO_NODE):
             return ()
         plenty = len(self.outcomes.cluster.waiting) + (waiting.wanted if waiting else 0)
-        most: GroupEdits = tuple(dict.fromkeys(self._maxima(suitable, plenty)))
+        most: GroupEdits = tuple(
+            dict.fromkeys(higher_maxima(suitable, plenty, self.outcomes.cluster))
+        )
         guess = self._guess(most) if most else ()
         if (first := self.outcomes.at_best(guess, self.pod)) is None or waiting is None:
             return guess
@@ -66,20 +86,6 @@ class NodeGroupSearch(Record):
     def _progress(self, edits: Edits) -> tuple[int, ...]:
         outcome = self.outcomes.of(edits, self.pod)
         return _progress(outcome) if outcome else ()
-
-    def _maxima(self, suitable: Sequence[NodeGroupStatus], more: int) -> Iterator[NodeGroupEdit]:
-        """Yield an edit for each setting that limits one of these groups."""
-        pools = pools_of(self.outcomes.cluster)
-        groups = [*(group for pool in pools.items for group in pool.groups), *pools.empty_groups]
-        for group, status in ((g, s) for g in groups for s in g.statuses if s in suitable):
-            pool = [each for each in groups if each.name == group.name]
-            parts = tuple(part for each in pool for part in each.statuses)
-            like = next(node for each in (group, *pool) for node in each.nodes)
-            name, before = group.name, status.health.max_size
-            if GKE_POOL not in like.labels or any(p.health.max_size != before for p in parts):
-                own = f"{name} in {group.zone}" if group.zone else status.name
-                name, parts = own if parts[1:] else name, (status,)
-            yield RaiseGroupMaximum(name, before, before + more, parts, like.name)
 
     def _guess(self, most: GroupEdits) -> GroupEdits:
         """Return the maxima to which the groups of the pod's controller would grow without any."""

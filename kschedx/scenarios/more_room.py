@@ -6,6 +6,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
+from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_kinds import closed_control_plane
 from kschedx.cluster.pod_view import PodView
@@ -21,6 +22,7 @@ from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.edits.nodes import Uncordon
 from kschedx.fixes.moves import MAX_HARMLESS_MOVES, MoveSearch
 from kschedx.fixes.new_nodes import copies_for, node_like
+from kschedx.fixes.node_groups import higher_maxima
 from kschedx.fixes.node_pools import is_up_to, node_pool_fixes, with_later_edits
 from kschedx.simulate.control_plane import Autoscaling
 
@@ -114,13 +116,16 @@ class MoreRoom(Record, dict=True):
         return self._with_node_for(*self.cluster.with_replacement(ending.thief), edits)
 
     def _with_node_pool_for(self, evidence: Evidence, edits: Edits) -> Edits:
-        """Return the edits with the change of a NodePool that the pod then needs; else none."""
+        """Return the edits with the change of a pool that the pod then needs; else none."""
         if self.autoscaling is None:
             return ()
         autoscaler = self.autoscaling.of(evidence.cluster)
         for fix in node_pool_fixes(evidence.pod, evidence.cluster, autoscaler).items[:1]:
             return with_later_edits(edits, fix.edits)
-        return ()
+        answer = autoscaler.answer(evidence.pod)
+        full = answer.suitable_groups if answer.obstacle is Obstacle.LIMIT else ()
+        higher = dict.fromkeys(higher_maxima(full, self.max_nodes, self.cluster))
+        return (*edits, *higher) if higher else ()
 
     def _is_by_hand(self, edit: AddNode) -> bool:
         scaling = self.autoscaling

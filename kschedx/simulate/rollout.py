@@ -153,11 +153,6 @@ class SimulatedRollout(Record, dict=True):
     resized: bool = False
     """Whether the last change only scales a workload whose rollout was already complete."""
 
-    @property
-    def world(self) -> World:
-        """The final state of the cluster, which must not be changed while it is still read."""
-        return self.simulation.world
-
     @cached_property
     def world(self) -> World:
         """The final state of the cluster. Whoever lets the simulation go on changes it."""
