@@ -1,9 +1,11 @@
 """The outcomes of edits for a pod's whole workload, as the simulator computes them."""
 
+from itertools import dropwhile
+
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.work import Allowance, SearchKind
-from kschedx.cluster.ownership import Owner, owner_of
+from kschedx.cluster.ownership import Owner, owner_of, template_owner
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.amounts import least
 from kschedx.fixes.edits.added_nodes import AddNode
@@ -87,9 +89,14 @@ class Outcomes:
             own = (each for each in pods if each.key == pod.key or not each.spec.node_name)
             new = (apply_all(edits, _unscheduled(each), self.cluster)[0] for each in own)
             cluster = cluster.with_objects(list(new))
+            if (job := template_owner(pod, cluster.snapshot)) and job.runs_to_completion:
+                cluster = cluster.with_objects([apply_to_workload(edits, job)])
         slow = (edit for edit in edits if isinstance(edit, AddNode) and edit.count_at_once)
         in_turn = [name for edit in slow for name in edit.names]
-        return replace(course, snapshot=cluster.snapshot, item=item, in_turn=in_turn)
+        later = dropwhile(lambda edit: isinstance(edit, AddNode), edits)
+        added = (name for edit in later if isinstance(edit, AddNode) for name in edit.names)
+        late = [name for name in added if name not in in_turn]
+        return replace(course, snapshot=cluster.snapshot, item=item, in_turn=in_turn, late=late)
 
 
 def _unscheduled(pod: Pod) -> Pod:

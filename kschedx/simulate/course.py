@@ -8,7 +8,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.record import Record, replace
 from kschedx.api.work import detail_limit, stop_if_out_of_work
-from kschedx.api.workloads.workload import Rollable
+from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner, owner_of, rollable_owner
 from kschedx.cluster.pod_view import PodView
@@ -44,6 +44,8 @@ class Course(Record):
     """The workload as it is applied; None if no controller acts for the pods of `owner`."""
     in_turn: Sequence[str] = ()
     """New nodes of which each takes pods only when the one before it has taken all it can."""
+    late: Sequence[str] = ()
+    """New nodes that may join only after the other edits have had their effect."""
 
     @classmethod
     def of(cls, control_plane: ControlPlane, snapshot: Snapshot, pod: Pod) -> Self:
@@ -82,6 +84,8 @@ class Course(Record):
         return read_outcome(world, self.owner, self.before)
 
     def _other_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
+        if self.late:
+            yield self._run(self.control_plane.without_ties, Choices(), self.late)[1]
         for other in world.choices.with_other_winners():
             yield self._run(self.control_plane.without_ties, other)[1]
         if first.victims or not first.reaches_goal or world.scale_up_varies:
@@ -93,24 +97,41 @@ class Course(Record):
                 yield self._run(self.control_plane.without_ties, choices, by_age=True)[1]
 
     def _run(
-        self, plane: ControlPlane, choices: Choices, *, by_age: bool = False
+        self,
+        plane: ControlPlane,
+        choices: Choices,
+        late: Sequence[str] = (),
+        *,
+        by_age: bool = False,
     ) -> tuple[Simulation, Outcome]:
         world = World(plane, self.snapshot, Timing(), choices=choices)
         stored = world.store.workloads.get(self.owner)
-        if self.item is None and stored is not None and not stored.members:
+        own = {live.key for live in pods_under(self.owner, world.store)}
+        item: Workload | None = self.item
+        if (
+            stored
+            and stored.runs_to_completion
+            and len(own) < stored.desired_pods == stored.replicas
+        ):
+            item = stored  # it lacks pods, as for a quota, and goes on creating them
+            world.new_workloads.add(self.owner)
+        elif item is None and stored is not None and not stored.members:
             del world.store.workloads[self.owner]  # its pods stay as they are
         world.watched.add(self.owner)
         world.keeps_first_order = True
-        own = {live.key for live in pods_under(self.owner, world.store)}
 
         def is_late(pod: PodView) -> bool:
             return (pod.key in own) != choices.last
 
         simulation, end = Simulation(world), CertainEnd(self.owner)
-        for name in self.in_turn:
+        for name in (*self.in_turn, *late):
             nodes.cordon(world, name)
         simulation.start(None if by_age else is_late)
-        simulation.apply_workloads([self.item] if self.item else [])
+        simulation.apply_workloads([item] if item else [])
+        if late:
+            simulation.run()
+        for name in late:
+            nodes.uncordon(world, world.cluster.nodes[name].node)
         for name in self.in_turn:
             nodes.uncordon(world, world.cluster.nodes[name].node)
             simulation.run()

@@ -139,7 +139,8 @@ class EndState(Record, dict=True):
     def _ready_counts(self) -> tuple[int, int]:
         """Return the number of Ready pods at its lowest, and in the end."""
         ready = self._ready_in(self.world.initial)
-        lowest = len(ready)
+        # A DaemonSet's pod on a node that a fix adds was not Ready all along.
+        lowest = min(len(ready), len(self._ready_in(self.before)))
         for event in self._own_events:
             if event.code == "ready":
                 ready.add((event.pod.key, event.pod.uid))

@@ -143,3 +143,30 @@ def test_bare_pod_is_a_workload_of_its_own(why):
     outcome = found["fixes"]["items"][0]["outcome"]
     assert outcome["workload"] == {"kind": "Pod", "namespace": "default", "name": "waits"}
     assert (outcome["waiting"], outcome["placed"], outcome["stop"]) == (1, 1, None)
+
+
+def test_job_wants_the_pods_that_its_quota_refuses_too(why):
+    job = deployment("batch", "3")[0] | {"apiVersion": "batch/v1", "kind": "Job", "status": {}}
+    job["spec"] = {"parallelism": 4, "template": job["spec"]["template"]}
+    pods = [pod(f"batch-{n}", "3", on=on, owner=("Job", "batch")) for n, on in enumerate(("a", ""))]
+    counts = {"hard": {"pods": "2"}, "used": {"pods": "2"}}
+    quota = {"apiVersion": "v1", "kind": "ResourceQuota", "spec": counts, "status": counts}
+    quota["metadata"] = {"name": "team", "namespace": "default"}
+
+    _, found = why([node("a"), job, *pods, quota], "job/batch")
+
+    outcome = found["waitingOutcome"] or found["fixes"]["items"][0]["outcome"]
+    assert outcome["wanted"] == 4
+    assert not outcome["reachesGoal"]
+
+
+def test_pods_may_preempt_until_the_new_node_of_the_same_fix_joins(why):
+    nodes = [node(name, labels={"pool": "general"}) for name in "ab"]
+    misspelt = {"nodeSelector": {"pool": "genral"}, "priority": 9}
+    items = [*nodes, *deployment("cart", "2", "a"), *deployment("run", "3", *[""] * 3, **misspelt)]
+
+    _, found = why(items, "deploy/run")
+
+    fixes = found["fixes"]["items"]
+    (fix,) = (each for each in fixes if each["addedNodes"] and each["steps"][0]["command"])
+    assert [each["workload"]["name"] for each in fix["outcome"]["evictions"]] == ["cart"]
