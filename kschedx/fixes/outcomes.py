@@ -86,11 +86,12 @@ class Outcomes:
         elif changed != pod and not (item and any(isinstance(e, PodEdit) for e in edits)):
             # No controller makes the changed pods, so the user recreates them.
             pods = (live.pod for live in pods_under(course.owner, course.before.store))
-            own = (each for each in pods if each.key == pod.key or not each.spec.node_name)
-            new = (apply_all(edits, _unscheduled(each), self.cluster)[0] for each in own)
-            cluster = cluster.with_objects(list(new))
             if (job := template_owner(pod, cluster.snapshot)) and job.runs_to_completion:
                 cluster = cluster.with_objects([apply_to_workload(edits, job)])
+            else:  # only a Job's running pods go with it
+                pods = (each for each in pods if each.key == pod.key or not each.spec.node_name)
+            new = (apply_all(edits, _unscheduled(each), self.cluster)[0] for each in pods)
+            cluster = cluster.with_objects(list(new))
         slow = (edit for edit in edits if isinstance(edit, AddNode) and edit.count_at_once)
         in_turn = [name for edit in slow for name in edit.names]
         later = dropwhile(lambda edit: isinstance(edit, AddNode), edits)

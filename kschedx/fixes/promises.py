@@ -24,6 +24,8 @@ from kschedx.simulate.outcome import BARE_POD, DrainEnd, Evictions, Outcome, Sto
 
 _MAX_WORDS: Final = 25
 """Maximum number of words in a sentence that joins an effect and its drawback."""
+_MAX_WORKLOADS: Final = 8
+"""Maximum number of workloads that a sentence on evictions names."""
 
 
 class Action(enum.Enum):
@@ -215,7 +217,9 @@ def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str
     if lost[1:] and all(each.workload.kind == BARE_POD for each in lost):
         victims = f"pods {words.names(outcome.victims)}"
     elif len(lost) > MAX_NAMES_LISTED:
-        victims = f"{len(outcome.victims)} pods: {victims}"
+        names = [words.name(f"{each.workload.namespace}/{each.workload.name}") for each in lost]
+        join = join_names if len(names) <= _MAX_WORKLOADS else few_names
+        victims = f"{len(outcome.victims)} pods of {join(names)}"
     if action is Action.WAIT:
         priorities = {each.priority for each in lost}
         priority = f"priority {max(priorities)}{' or lower' if len(priorities) > 1 else ''}"

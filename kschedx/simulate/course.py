@@ -27,7 +27,7 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _LACKS: Final = (StopCode.NO_NODE, StopCode.REFUSED, StopCode.CANNOT_START)
 _SAMPLES: Final = (282475249, 1622650073)
-"""The seeds of the further orders of events that are drawn if pods compete for new nodes."""
+"""The seeds of the further orders of events that are drawn if pods compete for room."""
 _SHARE_OF_WAITING: Final = 2
 """The work for the outcomes of all waiting pods, as a multiple of that for one detail."""
 
@@ -45,7 +45,7 @@ class Course(Record):
     in_turn: Sequence[str] = ()
     """New nodes of which each takes pods only when the one before it has taken all it can."""
     late: Sequence[str] = ()
-    """New nodes that may join only after the other edits have had their effect."""
+    """New nodes that may join one by one, after the other edits have had their effect."""
 
     @classmethod
     def of(cls, control_plane: ControlPlane, snapshot: Snapshot, pod: Pod) -> Self:
@@ -91,7 +91,7 @@ class Course(Record):
         if first.victims or not first.reaches_goal or world.scale_up_varies:
             yield self._run(self.control_plane, Choices(last=True))[1]
         is_enough = detail_limit()
-        for seed in _SAMPLES if world.scale_up_varies else ():
+        for seed in _SAMPLES if world.scale_up_varies or world.evictions.total() > 1 else ():
             if not is_enough():
                 choices = Choices(sample=seed)
                 yield self._run(self.control_plane.without_ties, choices, by_age=True)[1]
@@ -130,9 +130,7 @@ class Course(Record):
         simulation.apply_workloads([item] if item else [])
         if late:
             simulation.run()
-        for name in late:
-            nodes.uncordon(world, world.cluster.nodes[name].node)
-        for name in self.in_turn:
+        for name in (*late, *self.in_turn):
             nodes.uncordon(world, world.cluster.nodes[name].node)
             simulation.run()
         simulation.run(partial(end.check, world))

@@ -59,6 +59,10 @@ def run(world: World) -> bool:
             live = _pending_pod(world, entry)
             if live is not None:
                 _apply_decision(world, decisions[live.key], entry, live)
+        # Controllers may replace the victims and update their budgets before the next attempt.
+        preempts = any(each.preemption and each.preemption.nominated for each in decisions.values())
+        if preempts and world.keeps_first_order and world.queue.peek() and world.choose(2):
+            break
     return tried
 
 

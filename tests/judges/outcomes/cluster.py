@@ -3,11 +3,12 @@
 import contextlib
 import json
 import re
+import shlex
 import subprocess
 import time
 from base64 import b64encode
 from http.client import HTTPConnection
-from itertools import groupby
+from itertools import filterfalse, groupby
 from urllib.parse import urlsplit
 
 from tests.judges.admission.mutators import amount
@@ -32,6 +33,10 @@ _ADDED_NODES = re.compile(r"add (one|\d+) nodes? like (\S+) \([^)]*\)(.*)")
 
 class CannotMakeError(Exception):
     """A step has no command, or its command has failed."""
+
+
+def _is_for_job(step: Raw) -> bool:
+    return bool(step["patch"]) and step["target"]["kind"] == "Job"
 
 
 def _paste(script: str) -> None:
@@ -200,11 +205,26 @@ class Cluster:
                 lines = (step[key] for step in group for key in ("prerequisite", "command"))
                 _paste("\n".join(dict.fromkeys(lines)))
                 continue
-            for step in group:
+            steps = list(group)
+            if patch := [op for step in steps if _is_for_job(step) for op in step["patch"]]:
+                self._recreate_job(patch)
+            for step in filterfalse(_is_for_job, steps):
                 if not (asked := _ADDED_NODES.fullmatch(step["message"])):
                     raise CannotMakeError(f"it has no command: {step['message']}")
                 count = int(asked[1].replace("one", "1"))
                 self._add_nodes_like(self.nodes[asked[2]], count, asked[3])
+
+    def _recreate_job(self, patch: list[Raw]) -> None:
+        """A Job's template is immutable, so the user changes the manifest and applies it anew."""
+        (folder := self.platform.folder).joinpath("job.json").write_text(
+            json.dumps({**self.incident.after, "metadata": {"name": SUBJECT}})
+        )
+        change = shlex.join(("--type=json", "-p", json.dumps(patch)))
+        _paste(
+            f"kubectl delete job {SUBJECT} -n {self.own.name} --cascade=foreground && "
+            f"kubectl patch --local -f {folder}/job.json {change} -o json | "
+            f"kubectl create -n {self.own.name} -f -"
+        )
 
     def _add_nodes_like(self, like: Node, count: int, but: str) -> None:
         """A new node is as its pool makes it, so it has neither a cordon nor a later taint."""
