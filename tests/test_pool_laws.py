@@ -166,7 +166,8 @@ def test_added_nodes_place_the_promised_pods_and_one_fewer_does_not(name):
         return
     cluster = cluster_of(name)
     for fix in (explanation["fixes"] or {}).get("items", ()):
-        if edits := added_by(fix, cluster):
+        # Pods that are not created yet are left to the law on amounts, which simulates them.
+        if (edits := added_by(fix, cluster)) and (fix["placedCount"] or 1) <= len(cluster.waiting):
             promised = count_placed(cluster) + (fix["placedCount"] or 1) + fix["otherPlacedCount"]
 
             placed, *with_fewer = map(count_placed, with_and_with_one_fewer(edits, cluster))
@@ -178,7 +179,8 @@ def test_added_nodes_place_the_promised_pods_and_one_fewer_does_not(name):
 def test_added_nodes_let_a_simulation_end_well_and_one_fewer_does_not(name):
     cluster = cluster_of(name)
     for fix in report_of(name).get("fixes", ()):
-        if edits := added_by(fix, cluster):
+        # Pods that are not created yet are left to the law on amounts, which simulates them.
+        if (edits := added_by(fix, cluster)) and (fix["placedCount"] or 1) <= len(cluster.waiting):
             variants = with_and_with_one_fewer(edits, cluster)
 
             answers = (ask_about(name, each.snapshot) for each in variants)

@@ -1351,6 +1351,30 @@ items:
       reason: Unschedulable
       status: 'False'
       type: PodScheduled
+- apiVersion: storage.k8s.io/v1
+  kind: VolumeAttachment
+  metadata:
+    creationTimestamp: "2026-03-02T08:14:31Z"
+    name: csi-5d1c0e7b13da
+  spec:
+    attacher: disk.csi.example.com
+    nodeName: node-a1
+    source:
+      persistentVolumeName: pvc-a7f0a7c8-b34d-5dc9-b030-8f48349c13da
+  status:
+    attached: true
+- apiVersion: storage.k8s.io/v1
+  kind: VolumeAttachment
+  metadata:
+    creationTimestamp: "2026-03-02T08:14:31Z"
+    name: csi-9a42f6c1bd0c
+  spec:
+    attacher: disk.csi.example.com
+    nodeName: node-c1
+    source:
+      persistentVolumeName: pvc-9809f1ef-5149-5d78-a14e-5bb94e75bd0c
+  status:
+    attached: true
 kind: List
 metadata:
   resourceVersion: ""

@@ -14,7 +14,7 @@ from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import ContainerState, Pod
 from kschedx.api.record import Record
 
-IF_FOUND: Final = "--wait=false --ignore-not-found"
+IF_FOUND: Final = ("--wait=false", "--ignore-not-found")
 """Options for a pod that may be gone. kubectl would else wait for the end of its successor."""
 _WITH_VALUE: Final = frozenset(("-c", "-f", "-l", "-n", "-o", "-p"))
 _SOURCES: Final = ("-f", "--filename", "--context", "--kubeconfig")
@@ -154,10 +154,10 @@ def helm_rollback(release: str, namespace: str) -> str:
     return kubectl("rollback", release, "-n", namespace, program="helm")
 
 
-def delete_command(pods: Iterable[str]) -> str:
+def delete_command(pods: Iterable[str], *options: str) -> str:
     """Return the command line that deletes these pods, given as "namespace/name"."""
     return join_commands(
-        kubectl("delete", "pod", "-n", namespace, name)
+        kubectl("delete", "pod", "-n", namespace, name, *options)
         for namespace, _, name in (key.partition("/") for key in pods)
     )
 

@@ -11,13 +11,14 @@ from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, as_sentence, join_names
 from kschedx.api.workloads.job import CronJob
+from kschedx.api.workloads.leaderworkerset import LeaderWorkerSet
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import pods_of, template_owner
 from kschedx.cluster.statements import StatementKind
 from kschedx.cluster.views import ClusterView
-from kschedx.fixes.commands import IF_FOUND
+from kschedx.fixes.commands import IF_FOUND, delete_command
 from kschedx.fixes.diffs import Diff
 from kschedx.fixes.edits.added_nodes import AddedNodes, is_new_node
 from kschedx.fixes.edits.deletions import RecreatePods
@@ -350,7 +351,7 @@ def steps(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> tuple[Step, 
     if patched and workload and (stuck := pods_to_recreate(edits, waiting, cluster)):
         step = RecreatePods(stuck).step(waiting, cluster)
         if workload.replaces_pods and not workload.creates_pods_in_order:
-            step = replace(step, command=f"{step.command} {IF_FOUND}", may_be_gone=True)
+            step = replace(step, command=delete_command(stuck, *IF_FOUND), may_be_gone=True)
         made.append(step)
     return tuple(made)
 
@@ -364,6 +365,8 @@ def pods_to_recreate(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> t
     real = cluster.snapshot.get(Pod, pod.key)
     if pod.key not in cluster.waiting and not (real is not None and real.pending):
         return ()
+    if isinstance(workload, LeaderWorkerSet):  # its controller goes on to the other groups
+        return (pod.key,)
     others = (each.key for each in pods_of(cluster.snapshot, workload))
     return tuple(sorted({pod.key, *filter(cluster.waiting.__contains__, others)}))
 

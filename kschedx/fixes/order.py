@@ -71,10 +71,12 @@ def sort_key(fix: Fix) -> tuple[int, ...]:
     """Return the key by which replayed and manual fixes are listed. Equal ones keep their order."""
     approach = Approach.GIVE_UP if fix.approach is None else fix.approach
     moves = MovePod.code in fix.codes
+    falls_short = fix.replayed and not (fix.complete or fix.targeted)
     return (
         fix.extra,
         approach is Approach.LOSE_DATA,
-        fix.replayed and not (fix.complete or fix.targeted),
+        falls_short,
+        -(fix.placed_count or 0) if falls_short else 0,
         not fix.targeted,
         # A move with a price comes just after new nodes.
         min(approach, Approach.ADD_CAPACITY) if moves else approach,

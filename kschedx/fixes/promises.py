@@ -68,7 +68,9 @@ def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -
     if (count := len(outcome.displaced)) > max(outcome.left_pending, len(anyway)):
         yield f"In the end, {format_count(count, 'other pod')} {agree(count, 'is', 'are')} Pending."
     if outcome.next_rollout is not None:
-        yield f"The next rollout would stop: {_obstacle(outcome.next_rollout, 'its first pod')}."
+        is_full = outcome.next_rollout.code is StopCode.NO_NODE
+        stop = f"stop: {_obstacle(outcome.next_rollout, 'its first pod')}"
+        yield f"The next rollout would {'find no node' if is_full else stop}."
     if outcome.assumptions and outcome.replaces_pods:
         yield f"This assumes that {join_names(outcome.assumptions)}."
 
@@ -213,13 +215,7 @@ def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str
     lost, snapshot = outcome.preempted, words.cluster.snapshot
     if not lost:
         return
-    victims = few_names([_victims(each, words) for each in lost])
-    if lost[1:] and all(each.workload.kind == BARE_POD for each in lost):
-        victims = f"pods {words.names(outcome.victims)}"
-    elif len(lost) > MAX_NAMES_LISTED:
-        names = [words.name(f"{each.workload.namespace}/{each.workload.name}") for each in lost]
-        join = join_names if len(names) <= _MAX_WORKLOADS else few_names
-        victims = f"{len(outcome.victims)} pods of {join(names)}"
+    victims = _all_victims(outcome, words)
     if action is Action.WAIT:
         priorities = {each.priority for each in lost}
         priority = f"priority {max(priorities)}{' or lower' if len(priorities) > 1 else ''}"
@@ -229,6 +225,8 @@ def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str
         yield from () if action is Action.PREEMPT else [f"It then evicts {victims}."]
     if others := [_pods_of(each, words) for each in outcome.evicted_instead]:
         yield f"It may evict {few_names(others, 'or')} instead."
+    elif len(outcome.victims) != len(outcome.best.victims) > 1:
+        yield "The number of victims depends on timing."
     if broken := [words.name(key) for key in outcome.broken_budgets]:
         yield f"That breaks disruption {noun_and_names('budget', broken)}."
     elif not snapshot.read(PodDisruptionBudget):
@@ -329,6 +327,17 @@ def lost_data(end: DrainEnd, words: Wording) -> Iterator[str]:
             len(claims), "an old node, and is lost with it", "old nodes, and is lost with them"
         )
         yield f"The data of {noun_and_names('claim', claims)} is on the disks of {nodes}."
+
+
+def _all_victims(outcome: Outcome, words: Wording) -> str:
+    lost = outcome.preempted
+    if lost[1:] and all(each.workload.kind == BARE_POD for each in lost):
+        return f"pods {words.names(outcome.victims)}"
+    if len(lost) <= MAX_NAMES_LISTED:
+        return join_names([_victims(each, words) for each in lost])
+    names = [words.name(f"{each.workload.namespace}/{each.workload.name}") for each in lost]
+    join = join_names if len(names) <= _MAX_WORKLOADS else few_names
+    return f"{len(outcome.victims)} pods of {join(names)}"
 
 
 def _victims(lost: Evictions, words: Wording) -> str:

@@ -13,7 +13,7 @@ from kschedx.api.workloads.workload import PodOwner, Workload, runs_on_schedule
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import Owner, owner_of, pods_of, template_of
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.fixes.commands import join_commands, kubectl, patch_command, replace_command
+from kschedx.fixes.commands import IF_FOUND, join_commands, kubectl, patch_command, replace_command
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_DELETED_JOBS: Final = 20
@@ -116,7 +116,7 @@ def renew_claim_command(claim: str, template: str, unused_by: Pod | None = None)
         [
             still_waits(unused_by) if unused_by else is_unbound,
             kubectl("delete", *item, "--wait=false"),
-            kubectl("delete", "pod", pod, "-n", namespace, "--wait=false", "--ignore-not-found"),
+            kubectl("delete", "pod", pod, "-n", namespace, *IF_FOUND),
         ]
     )
 

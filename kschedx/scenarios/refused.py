@@ -60,6 +60,8 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_EDITS: Final = 8
 _BACKOFF: Final = "Its controller may take up to 17 minutes to try again."
+_MAX_PODS_OF_SECOND_STEP: Final = 500
+"""A larger workload gets no second step, whose search would add a node for each pod."""
 _MAX_SECOND_STEPS: Final = 2
 _NOT_SIMULATED: Final = (
     "The API server then accepts its pods. Not checked: whether they get a node."
@@ -259,6 +261,8 @@ class RefusalProblem(FixProblem[_Trial]):
         """Add what `why` has for the pod that then stays Pending; none if that is not enough."""
         outcome = self._outcome(edits)
         if not (outcome and outcome.stop and outcome.stop.code is StopCode.NO_NODE):
+            return ()
+        if outcome.wanted > _MAX_PODS_OF_SECOND_STEP:
             return ()
         world = self.rollout.simulate(edits).worst.world if self.rollout else self._run(edits)
         evidence = evidence_of(world, world.store.pods[outcome.stop.pod])

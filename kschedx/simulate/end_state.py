@@ -68,7 +68,7 @@ class EndState(Record, dict=True):
             ready_before=len(self._ready_in(self.before)),
             lowest_ready=lowest,
             waiting=waiting,
-            placed=max(0, waiting - lacking),
+            placed=max(0, waiting - lacking, min(waiting, self._count_bound(first))),
             ready_after=after,
             replaces_pods=len(self._updated(with_node)) < len(with_node) or self._restarts_pods,
             stop=self._stop(),
@@ -107,6 +107,11 @@ class EndState(Record, dict=True):
     @cached_property
     def _new(self) -> Sequence[LivePod]:
         return self._updated(self._pods)
+
+    def _count_bound(self, first: Iterable[LivePod]) -> int:
+        """Count the waiting pods that have got a node, even if a later pod gets none."""
+        with_node = {(live.key, live.uid) for live in self._pods if live.node}
+        return sum(not live.node and (live.key, live.uid) in with_node for live in first)
 
     def _updated(self, pods: Sequence[LivePod]) -> Sequence[LivePod]:
         return self._controller.updated_pods(pods) if self._controller else pods

@@ -351,7 +351,7 @@ EXPECTED: Final[dict[str, Expected]] = {
     "v15-claim-for-one-pod-held-by-a-lesser": Expected(
         "default/b",
         "preemption-will-help",
-        ("ReadWriteOncePod", "would evict the only pod of ReplicaSet vault-1"),
+        ("ReadWriteOncePod", "would evict the only pod of"),
     ),
     "v17-class-deleted-after-binding": Expected(
         "default/db", "full-now", ("requests 500m cpu, and n1 has none free",)

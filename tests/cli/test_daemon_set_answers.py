@@ -37,5 +37,8 @@ def test_the_headline_says_whose_node_it_names(why):
     assert "has 2 Pending pods, such as agent-n0: n0," in why("ds/agent", "3200m", "3200m")
 
 
-def test_a_fix_does_not_count_the_pods_that_fit_already(why):
-    assert "places only 1 of the 2 waiting pods" in why("agent-n0", "3200m", "3900m", "1", "1")
+def test_partial_fix_that_places_the_most_pods_comes_first(why):
+    screen = why("agent-n0", "3200m", "3900m", "1", "1")
+
+    assert "Waiting helps only 2 of the 4 waiting pods." in screen
+    assert "Only 3 of the 4 waiting pods then fit." in screen.partition(" 2. ")[0]

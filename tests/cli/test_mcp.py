@@ -100,7 +100,7 @@ def test_every_statement_has_a_code_and_a_proof(tool: str) -> None:
         ("L429", "why", "job/export", ["pods-missing", "suspended", "fix"]),
         ("L425", "why", "deploy/web", ["pods-not-ready", "lead", "fix"]),
         ("L415", "why", "ns/term", ["pods-missing", "namespace-terminating", "fix"]),
-        ("L413", "pending", "", [*["pods-missing"] * 4, "controller-silent"]),
+        ("L413", "pending", "", [*["pods-missing"] * 4, "controller-silent", *["would-help"] * 3]),
     ],
 )
 def test_workload_has_its_diagnosis_leads_and_steps(
@@ -198,7 +198,7 @@ def test_no_secret_and_no_control_character_in_an_answer(tmp_path: Path) -> None
     file.write_text(f"{manifest}---\n{NODE}---\n{SECRET}")
     calls: list[Call] = [
         ("pending", {}),
-        ("pending", {"proof": "/"}),
+        ("pending", {"proof": "/explanations"}),
         ("check", {"manifests": MANIFEST}),
     ]
 

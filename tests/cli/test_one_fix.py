@@ -16,9 +16,9 @@ ASK = ["why", "default/shop-6c9f8d7b5c-941b8", "-f", str(CLUSTER), "--complete",
 
 def test_fix_option_prints_the_commands(capsys: pytest.CaptureFixture[str]) -> None:
     assert run([*ASK, "--fix", "1"]) == 0
-    comment, command = capsys.readouterr().out.splitlines()
+    *comments, command = capsys.readouterr().out.splitlines()
 
-    assert comment.startswith("# ")
+    assert {comment[:2] for comment in comments} == {"# "}
     assert command.startswith("kubectl patch deployment/shop -n default --type=json -p ")
 
 

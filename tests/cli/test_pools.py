@@ -80,18 +80,21 @@ def test_pods_that_each_fit_a_new_node_are_counted_together(tmp_path):
 
 
 @pytest.mark.parametrize(
-    "spec",
+    ("spec", "fix"),
     [
-        {"unschedulable": True},
-        {"taints": [{"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}]},
+        ({"unschedulable": True}, "Uncordon one, if it can be used again. Also add 4 nodes"),
+        (
+            {"taints": [{"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}]},
+            "Add 5 nodes",
+        ),
     ],
     ids=["cordoned", "dead"],
 )
-def test_one_unavailable_node_is_not_blamed_for_a_full_pool(tmp_path, spec):
+def test_one_unavailable_node_is_not_blamed_for_a_full_pool(tmp_path, spec, fix):
     screen = flat(ask("why", "deploy/ranker", *changed(tmp_path, general_node("one", **spec))).out)
 
     assert "no available node of pool general has more than 2910m free" in screen
-    assert "1. Add 5 nodes to pool general" in screen
+    assert f"1. {fix} to pool general" in screen
 
 
 def test_amount_for_a_rollout_says_that_pending_pods_take_part_of_it():
@@ -104,7 +107,7 @@ def test_amount_for_a_rollout_says_that_pending_pods_take_part_of_it():
 def test_selector_of_a_replaced_pool_gets_its_successor(tmp_path):
     new = general_node("new")
     new["metadata"]["labels"]["eks.amazonaws.com/nodegroup"] = "web-v3"
-    stale = pod("stale", "1", nodeSelector={"eks.amazonaws.com/nodegroup": "web-v2"})
+    stale = pod("stale", "500m", nodeSelector={"eks.amazonaws.com/nodegroup": "web-v2"})
 
     screen = flat(ask("why", "stale", *changed(tmp_path, new, stale)).out)
 
@@ -128,7 +131,7 @@ def test_template_with_a_request_above_its_limit_is_refused_and_stops_no_pod():
 
 
 def test_selector_of_an_unknown_pool_gets_the_only_open_one(tmp_path):
-    stale = pod("stale", "1", nodeSelector={"eks.amazonaws.com/nodegroup": "workers"})
+    stale = pod("stale", "500m", nodeSelector={"eks.amazonaws.com/nodegroup": "workers"})
 
     screen = flat(ask("why", "stale", *changed(tmp_path, stale)).out)
 

@@ -97,7 +97,7 @@ def test_fewer_replicas_come_after_new_nodes_and_say_that_no_rollout_could_run(w
     assert first["steps"][0]["code"] == "add-node"
     assert first["outcome"]["nextRollout"] is None  # with 4 replicas, one may be unavailable
     assert fewer["outcome"]["nextRollout"]["code"] == "no-node"
-    assert "The next rollout would stop: its first pod fits no node." in screen
+    assert "The next rollout would find no node." in screen
 
 
 def test_empty_cordoned_node_comes_before_a_new_node(why):

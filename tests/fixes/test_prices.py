@@ -15,7 +15,7 @@ from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.prices import restart_of
 from tests.builders import cluster, node, pod
-from tests.questions import QUESTIONS, answer_to
+from tests.questions import QUESTIONS, answer_to, ask
 
 
 def controlled_by(kind: str) -> dict:
@@ -76,10 +76,13 @@ def runs_pods(target: dict, cluster_file: str) -> bool:
 def test_screen_has_the_price_and_the_commands_of_each_fix(name: str) -> None:
     question = QUESTIONS[name]
     report = json.loads(answer_to(name, "-o", "json").out)
+    screen = answer_to(name).out
+    if question[1].startswith("-") and (hint := re.search(r"a fix: kschedx (why \S+)", screen)):
+        question = (*hint[1].split(), *question[1:])  # an only cause has got its full answer
+        report = json.loads(ask(*question, "-o", "json").out)
     parts = (*report.get("admissions", ()), *report.get("explanations", [report]))
     found = [each["fixes"] for each in parts if each.get("fixes")]
     found += filter(None, [report.get("creationFixes")])
-    screen = answer_to(name).out
     shown = re.findall(r"^  (\d)\. (.*?)(?=^  \d\. |^\S|^$)", screen, re.MULTILINE | re.DOTALL)
     fixes = [fix for each in found for fix in each["items"]]
 
@@ -101,4 +104,5 @@ def test_screen_has_the_price_and_the_commands_of_each_fix(name: str) -> None:
             for command in filter(None, (step["prerequisite"], step["command"], step["confirm"])):
                 if command not in lines:
                     assert "Print the command for a fix" in screen
-                    assert command in answer_to(name, "--fix", number).out.splitlines()
+                    script = ask(*question, "--fix", number).out.splitlines()
+                    assert command in script or f"# {command}" in script

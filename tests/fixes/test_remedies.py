@@ -89,7 +89,7 @@ def test_request_of_a_vertical_pod_autoscaler_is_capped() -> None:
     found = fixes_for(host, pod("wanted", requests={"memory": "30Gi"}, metadata=raised))
 
     assert found.items[0].message == (
-        "set maxAllowed memory to 6Gi for container main in VerticalPodAutoscaler auto"
+        "set maxAllowed memory to 6656Mi for container main in VerticalPodAutoscaler auto"
     )
 
 
@@ -123,7 +123,7 @@ def test_stateful_set_is_scaled_only_if_no_running_pod_is_deleted(
         (
             owned_by("ReplicaSet", "web"),
             [node("b"), budget(labels=WEB)],
-            "it would evict default/web",
+            "it would evict default/web, against a disruption budget",
         ),
     ],
 )

@@ -690,7 +690,8 @@ def test_fix_that_takes_a_change_back_names_the_resource_of_an_unowned_stateful_
 
     text = " ".join(run(cluster, [zalando("5")]).out.split())
 
-    assert "as its other pods request. Set this in postgresql x, which manages the pod." in text
+    assert "from 5 to 3, as its other pods request." in text
+    assert "Set this in postgresql x, which manages the pod." in text
 
 
 def test_database_is_not_taken_for_the_operator_that_should_create_its_pods(tmp_path):

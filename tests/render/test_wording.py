@@ -34,8 +34,8 @@ def test_answer_for_one_pod_counts_its_waiting_siblings() -> None:
     assert sentence not in said("why", "deploy/front", "-n", "web", "-f", "example:spread")
 
 
-def test_price_needs_no_effect_before_it() -> None:
-    assert "1). As a result, injector is down while" in said(*QUESTIONS["reports/U318"])
+def test_price_follows_the_effect() -> None:
+    assert "completes, but injector is down while" in said(*QUESTIONS["reports/U318"])
 
 
 def test_example_has_no_computed_priority_in_its_templates() -> None:

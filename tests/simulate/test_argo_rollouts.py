@@ -170,7 +170,7 @@ def test_why_names_the_step_of_an_update_under_way(screen):
     text = flat(screen(objects, "why", "rollout/web"))
 
     assert "as step 1 of 3 (setWeight 10) requires" in text
-    assert "(maxSurge 0, maxUnavailable 1). It then completes" in text
+    assert "(maxSurge 0, maxUnavailable 1). The rollout then completes" in text
 
 
 @pytest.mark.parametrize("refers", [False, True])

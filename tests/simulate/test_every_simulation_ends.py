@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from kschedx.simulate import autoscaler, simulation
+from kschedx.simulate import simulation
 from tests.questions import FIXTURES, REPORTS, ask
 
 CHECK = ("check", str(FIXTURES / "manifests/queue.yaml"), "-f", str(REPORTS / "M304.yaml"))
@@ -19,8 +19,7 @@ def test_karpenter_stops_adding_nodes_for_a_pod_that_the_scheduler_puts_on_none(
 
 
 def test_too_many_new_nodes_are_not_checked(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(autoscaler, "MAX_NODES_FOR_ONE_POD", 10**9)
-    monkeypatch.setattr(simulation, "MAX_ADDED_NODES", 5)
+    monkeypatch.setattr(simulation, "MAX_ADDED_NODES", -1)  # each pod of the workload adds one
 
     assert "not-checked" in codes()
 

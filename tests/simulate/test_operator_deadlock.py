@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.ecosystem.operators import OWNER_KINDS
 from kschedx.ecosystem.pod_replacement import REPLACEMENTS, Replacement, Role, StuckPod
-from kschedx.render.text.page import Style
+from kschedx.render.text.page import PIPE_WIDTH, Style
 from kschedx.render.text.upgrade import render_upgrade
 from kschedx.simulate.named_pods import named_pods, replacement_for
 from tests.form import flat, form_faults
@@ -89,7 +89,7 @@ def check(case):
         ("add-node",),
     ]
     assert [(run.outcome, run.updated) for run in report.with_fixes] == [("completes", 3)] * 3
-    screen = render_upgrade(report, Style(width=80))
+    screen = render_upgrade(report, Style(width=PIPE_WIDTH))
     assert case.field in flat(screen)
     assert form_faults(screen) == []
 

@@ -2,7 +2,7 @@
 
 from typing import ClassVar, Final, Self
 
-from kschedx.api.json_patch import Operation
+from kschedx.api.json_patch import Operation, apply_patch
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import Quantity
@@ -35,7 +35,7 @@ from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import compact_json, join_commands, kubectl, replace_command
 from kschedx.fixes.edits.deletions import DeletePods
-from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, Cost, Edit, KeyedEdit, Step, Wording
+from kschedx.fixes.edits.edit import CLAIM_TEMPLATES, Cost, Edit, KeyedEdit, Step, W, Wording
 from kschedx.fixes.recreation import (
     BINDING_ANNOTATIONS,
     copy_class_command,
@@ -170,6 +170,11 @@ def _binding_late(name: str, cluster: ClusterView) -> list[StorageClass]:
     return [replace(found, volume_binding_mode=WAIT_FOR_FIRST_CONSUMER)]
 
 
+def _class_patch(place: int, name: str) -> tuple[Operation, ...]:
+    path = f"{CLAIM_TEMPLATES}/{place}/spec/storageClassName"
+    return ({"op": "add", "path": path, "value": name},)
+
+
 class _ClaimTemplate(Record):
     owner: Workload
     place: int
@@ -182,8 +187,7 @@ class _ClaimTemplate(Record):
         """Return a step that first gives the template this class. Its pods keep running."""
         if self.claim.spec.storage_class_name == name:
             return step
-        path = f"{CLAIM_TEMPLATES}/{self.place}/spec/storageClassName"
-        patch: tuple[Operation, ...] = ({"op": "add", "path": path, "value": name},)
+        patch = _class_patch(self.place, name)
         item = self.owner.kind.lower(), self.owner.name, "-n", self.owner.namespace
         first = replace_command(item, patch, then=["replace", "--force", "--cascade=orphan"])
         command = join_commands([first, step.command])
@@ -412,6 +416,14 @@ class ProvideClaim(KeyedEdit):
             for claim in claims
         )
         return cluster.with_objects([*_binding_late(self.storage_class, cluster), *changed])
+
+    def apply_to_workload(self, workload: W) -> W:
+        """Give the class to the claim template too, from which later replicas get their claims."""
+        stem = self.claim.rstrip("0123456789")
+        for place, each in enumerate(workload.claim_templates if self.former is not None else ()):
+            if stem == f"{workload.namespace}/{each.metadata.name}-{workload.name}-":
+                return apply_patch(workload, _class_patch(place, self.storage_class))
+        return workload
 
     def _new(self) -> PersistentVolumeClaim:
         namespace, _, name = self.claim.partition("/")

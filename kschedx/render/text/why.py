@@ -232,9 +232,7 @@ def _write_also_reported(page: Page, report: WhyReport, count: int) -> None:
     also = report.also_reported
     every = (*also.items, *also.earlier)
     shown = every if page.style.details else also.items[:count]
-    if every and not shown:
-        page.prose(f"Also reported: {format_count(len(every), 'earlier or repeated Warning')}.")
-    elif every:
+    if shown:
         share = f" ({len(shown)} of {len(every)})" if every[len(shown) :] else ""
         page.heading(f"Also reported{share}")
     for statement in shown:

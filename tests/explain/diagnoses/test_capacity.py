@@ -179,13 +179,13 @@ CASES: dict[str, tuple[tuple[Object, ...], str, str]] = {
     "a pod of lower priority can go": (
         (node("a"), full(), wanted(priority=1)),
         "nodes-full",
-        "The scheduler would evict pod on-a (priority 0) from a, which breaks no disruption "
+        "The scheduler would evict pod on-a (priority 0) from a. That breaks no disruption "
         "budget. on-a has no controller and would not come back.",
     ),
     "nodes tie for preemption": (
         (node("a"), node("b"), full(), full("b"), wanted(priority=1)),
         "nodes-full",
-        "from a, or similar pods from b,",
+        "from a. It may evict pod on-b instead.",
     ),
     "the victim has a budget": (
         (

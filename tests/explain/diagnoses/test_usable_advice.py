@@ -58,8 +58,8 @@ def test_machine_labels_need_another_pool(key: str, value: str, words: str, labe
     [
         ("n0", {ROLE: ""}, "Add a node"),
         ("k8s-master-0", {}, "Add a node"),
-        ("postmaster", {}, "Find out why postmaster"),
-        ("es-master-0", {"agentpool": "es"}, "Find out why es-master-0"),
+        ("postmaster", {}, "Uncordon postmaster"),
+        ("es-master-0", {"agentpool": "es"}, "Uncordon es-master-0"),
     ],
 )
 def test_only_a_control_plane_cordon_stays(name: str, labels: dict[str, str], first: str) -> None:
@@ -92,7 +92,7 @@ def test_a_single_computer_is_only_repaired(labels: dict[str, str], adds: bool) 
 
 @pytest.mark.parametrize(
     ("before", "free", "after"),
-    [(1000, 582, 500), (1100, 582, 550), (100, 7, 7), (4000, 2000, 2000)],
+    [(1000, 582, 550), (4000, 1582, 1500), (100, 7, 5), (4000, 2000, 2000)],
 )
 def test_a_lowered_request_is_round(before: int, free: int, after: int) -> None:
     requesting, cluster = pod(requests={"cpu": f"{before}m"}), replay(snapshot()).cluster
@@ -186,7 +186,7 @@ def test_a_planned_pod_is_not_recreated() -> None:
     requesting, played = pod(requests={"cpu": "5"}), replay(snapshot(node()))
     fixes = DiagnosedPod.of(
         played.cluster.view(requesting), played.cluster, played.scheduler
-    ).find_fixes()
+    ).find_fixes(played.outcomes)
     assert fixes[0].told[0].startswith("Lower the cpu request")
     assert "recreate" not in " ".join(fixes[0].told).lower()
     assert "This recreates the pod." in advice(answer(node(), requesting))[0]

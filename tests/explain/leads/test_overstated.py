@@ -146,9 +146,7 @@ CASES = {
     "one restart eight hours ago": Case(
         restarted_long_ago(), "Readiness probe failed", "crash|--previous", "deploy/web"
     ),
-    "an event that the objects refute": Case(
-        old_event_on_a_config_map(), "1 earlier or repeated Warning", "cfg"
-    ),
+    "an event that the objects refute": Case(old_event_on_a_config_map(), "shop/web", "cfg"),
     "two failing volumes": Case(
         two_mounts(),
         "is not a directory.*secret 'tls'|secret 'tls'.*is not a directory",

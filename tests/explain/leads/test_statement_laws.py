@@ -90,7 +90,7 @@ def test_no_headline_or_story_guesses() -> None:
 FAMILIAR = ("Failed", "FailedMount", "Unhealthy", "BackOff", "FailedCreate", "ProvisioningFailed")
 
 
-def test_a_familiar_warning_is_on_the_short_screen_or_counted() -> None:
+def test_a_familiar_warning_is_on_the_short_screen_or_counted_or_repeated() -> None:
     lost, count = [], 0
 
     for name, case in cases().items():
@@ -104,8 +104,12 @@ def test_a_familiar_warning_is_on_the_short_screen_or_counted() -> None:
         warning["metadata"] |= {"name": "tide", "creationTimestamp": None}
         warned = case.plus(warning)
         screen = flat(warned.answer("--no-fixes"))
-        is_counted = re.search(r"Also reported(: \d+| \(\d+ of \d+\))", screen)
-        if "the tide turns" not in (flat(warned.answer("--details")) if is_counted else screen):
+        if re.search(r"Also reported \(\d+ of \d+\)", screen):
+            screen = flat(warned.answer("--details"))
+        elif "the tide turns" not in screen:
+            report = json.loads(warned.answer("--no-fixes", "-o", "json"))
+            screen = json.dumps(report["alsoReported"]["earlier"])
+        if "the tide turns" not in screen:
             lost.append((name, reason))
 
     assert lost == []

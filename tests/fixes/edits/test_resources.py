@@ -27,7 +27,7 @@ def test_lower_pod_request() -> None:
     edit = LowerPodRequest.of(before, "memory", 1024 * MI, cluster())
 
     assert edit is not None
-    assert cluster().view(edit.apply_to_pod(before)).spec_requests["memory"] == 1024 * MI
+    assert cluster().view(edit.apply_to_pod(before)).spec_requests["memory"] == (960 + 24) * MI
     path = "/resources/requests/memory"
     assert json_patch(before.spec, edit.apply_to_pod(before).spec) == (
         {"op": "replace", "path": path, "value": "1000Mi"},

@@ -122,6 +122,7 @@ NOT_KEPT = {
     "Additions.labels[][]": "for the pods that `check` derives",
     "Additions.more_labels": "the path of a field",
     "SCALERS_BY_LABEL[]": "texts for messages",
+    "MaximumSetting.sources": "names of clusters and regions, so such a command is left out",
     "RoleLabels.key": "patterns",
     "KubeBased.ignored_resources": "resources, which are kept as such",
     "LABELS": "the name of a field",

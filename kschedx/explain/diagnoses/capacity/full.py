@@ -420,7 +420,9 @@ def _step_for_large_neighbour(shortage: Shortage, evidence: Evidence) -> Iterato
     largest = max(node.pods, key=lambda view: view.requests.get(resource, 0))
     held, name = largest.requests.get(resource, 0), evidence.workload_of(largest.pod)
     lacks = round_up(resource, shortage.need(resource) - node.free(resource))
-    if 0 < 2 * lacks <= held and name != evidence.own_workload and not largest.terminating:
+    # If half of its own request fits, a lower one is the fix.
+    is_far = shortage.need(resource) > 2 * node.free(resource)
+    if is_far and 2 * lacks <= held and name != evidence.own_workload and not largest.terminating:
         less = evidence.unit(resource).number(lacks, needed=True)
         yield ManualStep(
             f"If {name} uses less than it requests, lower its {resource} request by {less}",
