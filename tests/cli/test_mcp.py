@@ -203,7 +203,7 @@ def test_no_secret_and_no_control_character_in_an_answer(tmp_path: Path) -> None
     ]
 
     for failed, text in answers(
-        str(file), [*calls, ("check", {"manifests": MANIFEST, "proof": "/"})]
+        str(file), [*calls, ("check", {"manifests": MANIFEST, "proof": "/findings"})]
     ):
         assert not failed, text
         assert "large" in text

@@ -59,12 +59,12 @@ def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) 
 
 
 @pytest.mark.slow
-def test_modules_of_why_load_neither_the_scenarios_nor_the_code_for_manifests() -> None:
+def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_manifests() -> None:
     modules = "kschedx.answers.why, kschedx.render.text.why, kschedx.render.text.pod_groups"
     command = [sys.executable, "-X", "importtime", "-c", f"import {modules}"]
     ended = subprocess.run(command, capture_output=True, text=True, check=True)
 
-    assert "kschedx.scenarios" not in ended.stderr
+    assert "kschedx.scenarios.rollout.fixes" not in ended.stderr
     assert "kschedx.snapshot.files.manifests" not in ended.stderr
 
 

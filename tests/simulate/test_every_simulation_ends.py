@@ -19,7 +19,7 @@ def test_karpenter_stops_adding_nodes_for_a_pod_that_the_scheduler_puts_on_none(
 
 
 def test_too_many_new_nodes_are_not_checked(monkeypatch: pytest.MonkeyPatch):
-    monkeypatch.setattr(simulation, "MAX_ADDED_NODES", -1)  # each pod of the workload adds one
+    monkeypatch.setattr(simulation, "MAX_ADDED_NODES", -2)  # the limit grows with the pods
 
     assert "not-checked" in codes()
 

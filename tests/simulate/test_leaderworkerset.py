@@ -131,8 +131,8 @@ def test_refused_surge_leader_keeps_the_old_leaders():
     assert (steps_of(rollout, "deleted"), len(rollout.old)) == ([], 4)
 
 
-@pytest.mark.parametrize(("count", "is_proposed"), [(6, False), (10, True)])
-def test_lower_request_is_proposed_only_if_surge_groups_cannot_take_the_nodes(count, is_proposed):
+@pytest.mark.parametrize(("count", "is_certain"), [(6, False), (10, True)])
+def test_lower_request_is_certain_only_if_surge_groups_cannot_take_the_nodes(count, is_certain):
     objects = leader_worker_set(
         "5",
         *[("", "")] * 3,
@@ -147,4 +147,5 @@ def test_lower_request_is_proposed_only_if_surge_groups_cannot_take_the_nodes(co
 
     fixes = [fix for fix in report.explanations[0].fixes.items if "lower-request" in fix.codes]
     deletion = "kubectl delete pod -n default web-0 --wait=false --ignore-not-found"
-    assert [fix.steps[-1].command for fix in fixes] == ([deletion] if is_proposed else [])
+    assert [(fix.steps[-1].command, fix.complete) for fix in fixes] == [(deletion, is_certain)]
+    assert ("That is not certain" in fixes[0].text) != is_certain

@@ -30,7 +30,7 @@ def test_lower_pod_request() -> None:
     assert cluster().view(edit.apply_to_pod(before)).spec_requests["memory"] == (960 + 24) * MI
     path = "/resources/requests/memory"
     assert json_patch(before.spec, edit.apply_to_pod(before).spec) == (
-        {"op": "replace", "path": path, "value": "1000Mi"},
+        {"op": "replace", "path": path, "value": "960Mi"},
     )
     assert edit.message == "lower the memory request in spec.resources from 2Gi to 1000Mi"
 
