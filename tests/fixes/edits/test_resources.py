@@ -32,7 +32,7 @@ def test_lower_pod_request() -> None:
     assert json_patch(before.spec, edit.apply_to_pod(before).spec) == (
         {"op": "replace", "path": path, "value": "960Mi"},
     )
-    assert edit.message == "lower the memory request in spec.resources from 2Gi to 1000Mi"
+    assert edit.message == "lower the memory request in spec.resources from 2Gi to 960Mi"
 
 
 def test_not_below_the_sum_of_the_containers() -> None:
