@@ -20,6 +20,7 @@ from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision
 from kschedx.ecosystem.service_pods import service_of
 from kschedx.engine.scheduler import Ability, Scheduler
+from kschedx.explain.diagnoses.capacity.at_maximum import OBSTACLE_STEPS, AutoscalerHeldBack
 from kschedx.explain.diagnoses.common_steps import wait_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.waiting import RolloutStuck
@@ -186,12 +187,15 @@ class PodFixSearch(Record, dict=True):
             )
 
     def _mismatch_steps(self) -> Iterator[ManualStep]:
-        """Yield advice to add a matching node group, if the autoscaler reports that it has none."""
+        """Yield advice to add a matching node group, if the autoscaler has or gets none."""
         scale_up, step = self.evidence.scale_up, partial(ManualStep, targeted=True)
         if scale_up is None:
             return
-        if scale_up.event is None:
-            has_fix = any(found.items for found in self.evidence.pool_fixes.values())
+        has_fix = any(found.items for found in self.evidence.pool_fixes.values())
+        if scale_up.obstacle in (Obstacle.NO_MACHINE, Obstacle.QUOTA):
+            if not (has_fix or isinstance(self.diagnosis, AutoscalerHeldBack)):  # that has the step
+                yield step(OBSTACLE_STEPS[scale_up.obstacle], approach=Approach.ADD_CAPACITY)
+        elif scale_up.event is None:
             new = tuple(map(AddNode.of, islice(self.evidence.cluster.nodes.values(), 1)))
             if not has_fix and scale_up.pool_advice and self.diagnosis.allows(new):
                 yield ManualStep(scale_up.pool_advice, approach=Approach.ADD_CAPACITY)

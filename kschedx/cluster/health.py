@@ -194,7 +194,8 @@ def missing_machines(cluster: ClusterView) -> Iterator[tuple[str, Statement]]:
     status = read_status(item.data) if item else None
     for group in status.node_groups if item and status else ():
         counts = group.health.node_counts
-        if item and (count := counts.unregistered + counts.long_unregistered):
+        is_growing = group.scale_up.status == "InProgress"  # its new instances are still starting
+        if item and (count := counts.long_unregistered + counts.unregistered * (not is_growing)):
             instances = f"{format_count(count, 'instance')} of node group {group.name}"
             text = f"Cluster Autoscaler counts {instances} that {agree(count, 'has', 'have')}"
             yield "", Statement(f"{text} not registered.", Origin.of(item, "data.status"))

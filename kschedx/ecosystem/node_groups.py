@@ -35,6 +35,8 @@ POOL_KEY: Final = lazy_compile(
 )
 """Matches the key of any other label that names a pool, such as "example.com/node-pool"."""
 KARPENTER: Final = "Karpenter"
+EXPENDABLE_PRIORITY_CUTOFF: Final = -10
+"""Priority below which the autoscaler ignores pods (--expendable-pods-priority-cutoff)."""
 CLUSTER_AUTOSCALER: Final = "Cluster Autoscaler"
 MACHINE_ANNOTATIONS: Final = ("cluster.x-k8s.io/machine", "machine.openshift.io/machine")
 """Node annotations that name the node's Machine object (Cluster API or OpenShift).

@@ -38,11 +38,12 @@ def higher_maxima(
     for group, status in ((g, s) for g in groups for s in g.statuses if s in suitable):
         pool = [each for each in groups if each.name == group.name]
         parts = tuple(part for each in pool for part in each.statuses)
-        like = next(node for each in (group, *pool) for node in each.nodes)
+        like = next(node for each in pool for node in each.nodes)
         name, before = group.name, status.health.max_size
         if GKE_POOL not in like.labels or any(p.health.max_size != before for p in parts):
             own = f"{name} in {group.zone}" if group.zone else status.name
             name, parts = own if parts[1:] else name, (status,)
+            like = next(iter(group.nodes), like)
         yield RaiseGroupMaximum(name, before, before + more, parts, like.name)
 
 

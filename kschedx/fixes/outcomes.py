@@ -63,8 +63,11 @@ class Outcomes:
         """Return the fix with its outcome."""
         return fix.with_outcome(self.of(fix.edits, pod))
 
-    def with_least_amounts(self, fix: Fix, pod: Pod) -> Fix:
-        """Return the fix with the least amounts that reach the goal, and with its outcome."""
+    def with_least_amounts(self, fix: Fix, pod: Pod, *, may_grow: bool = False) -> Fix:
+        """Return the fix with the least amounts that reach the goal, and with its outcome.
+
+        With `may_grow`, an autoscaler may add more nodes for the sake of a milder amount.
+        """
         edits, outcome = fix.edits, self.of(fix.edits, pod)
         if outcome and outcome.stop and not (outcome.reaches_goal or outcome.not_checked):
             edits = tuple(edit.for_more(outcome.wanted - outcome.ready or 1) for edit in edits)
@@ -73,7 +76,14 @@ class Outcomes:
             return self.tested(fix, pod)
         if goal.is_matched_by(self.of((), pod)):  # waiting would do, so any amount seems enough
             return self.tested(fix, pod)
-        edits = least(edits, lambda milder: goal.is_matched_by(self.of(milder, pod)))
+
+        def is_enough(milder: Edits) -> bool:
+            other = self.of(milder, pod)
+            return goal.is_matched_by(
+                replace(other, added_nodes=()) if other and may_grow else other
+            )
+
+        edits = least(edits, is_enough)
         return self.tested(fix if edits == fix.edits else replace(fix, edits=edits, nodes=()), pod)
 
     def _course(self, edits: Edits, pod: Pod) -> Course:

@@ -242,8 +242,8 @@ class _PodProblem(FixProblem[Trial]):
         """Return the fix with as many new nodes as all waiting pods need, and with its outcome."""
         if AddNode.code in fix.codes:
             fix = self._for_all_waiting(fix)
-        outcomes = self.hints.outcomes
-        return outcomes.with_least_amounts(fix, self.pod) if outcomes else fix
+        outcomes, too_large = self.hints.outcomes, bool(self.hints.never_met)
+        return outcomes.with_least_amounts(fix, self.pod, may_grow=too_large) if outcomes else fix
 
     def _judged(self, fix: Fix) -> Fix | None:
         """Return a simulated fix with the harm in its outcome; None if it gets no pod further."""

@@ -23,7 +23,7 @@ from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.rejections.node_report import PodOnNode
 from kschedx.explain.reported.agreement import AgreementStatus
 from kschedx.explain.reported.placement import RejectedPods
-from kschedx.explain.situation import FITS_NO_NODE
+from kschedx.explain.situation import FITS_NO_NODE, Situation
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.fix import Fix, Fixes, fix_by_number
 from kschedx.reports.overview import OverviewRow, overview_rows
@@ -200,6 +200,17 @@ class WhyReport(Report, kw_only=True):
         return f"{join_names(waiting)}{where}, {reasons}{also}."
 
     @property
+    def has_one_answer(self) -> bool:
+        """Whether all pods of a workload lack only room, and fix 1 for the first helps them all."""
+        first = self.featured
+        if first is None or self.workload is None or self.admissions or self.rejected:
+            return False
+        outcomes = (fix.outcome for fix in (first.fixes.items[:1] if first.fixes else ()))
+        helps_all = any(each and each.reaches_goal for each in outcomes)
+        is_full = all(each.situation is Situation.FULL_NOW for each in self.explanations)
+        return helps_all and is_full
+
+    @property
     def _reason_count(self) -> int:
         return len(overview_rows(self.shown, (), (), self.admissions))
 
@@ -207,14 +218,14 @@ class WhyReport(Report, kw_only=True):
         if not self.pod_count:
             return workload_headline(state)
         pending = f"{self.asked} has {format_count(self.pod_count, 'Pending pod')}"
-        if self._reason_count > 1:
+        if self._reason_count > 1 and not self.has_one_answer:
             return f"{pending}, for {self._reason_count} reasons."
         first = self.explanations[0]
         is_partial = self.overview and self.overview[0].placed_count is not None
         is_per_pod = (
             workload_kind(state.kind).one_per_node or first.diagnosis.code == "pod-too-large"
         )
-        if self.pod_count > 1 and is_per_pod and not is_partial:
+        if self.pod_count > 1 and (is_per_pod or self._reason_count > 1) and not is_partial:
             pending += f", such as {first.pod.name}"
         reason = self.overview[0].message if is_partial else first.diagnosis.reason
         return f"{pending}: {reason}."

@@ -25,7 +25,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import NODE_POOL
-from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
+from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, EXPENDABLE_PRIORITY_CUTOFF, KARPENTER
 from kschedx.simulate import nodes
 from kschedx.simulate.bystanders import may_get
 from kschedx.simulate.control_plane import Autoscaling
@@ -84,9 +84,9 @@ def _unknown_group_that_matters(world: World, live: LivePod) -> str:
     It may take the pods that keep this one off a new node, or those that its node came for.
     """
     owner, ordered = world.store.workload_of(live), world.ordered_for
-    if live.node:
-        group, _ = ordered.get(live.node, ("", ()))
-        return "" if not group or any(owner in owners for _, owners in ordered.values()) else group
+    if live.node:  # only an expendable pod gets no node of its own
+        is_expendable = live.view.priority < EXPENDABLE_PRIORITY_CUTOFF
+        return ordered.get(live.node, ("", ()))[0] if is_expendable else ""
     for name, (group, owners) in ordered.items():
         node = world.cluster.nodes.get(name)
         if group and node and owners != {owner} and may_get(live.view, node):

@@ -108,7 +108,7 @@ def test_mcp_works_with_rights_in_one_namespace(desk: Desk) -> None:
     first, second = json.loads(tools.pending()), json.loads(tools.why("jobs/big"))
 
     assert (first["answer"], first["cluster"]) == (
-        "1 pod is Pending in namespace team, for 1 reason.",
+        'team/big is Pending: its scheduler reports "Insufficient cpu" for 1 of 1 node.',
         "context test",
     )
     assert second["answer"].startswith(

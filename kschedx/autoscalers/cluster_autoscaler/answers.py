@@ -14,7 +14,6 @@ from kschedx.autoscalers.cluster_autoscaler.next_node import NextNodes
 from kschedx.autoscalers.cluster_autoscaler.orchestrator import Orchestrator, Run
 from kschedx.autoscalers.cluster_autoscaler.packing import Packing
 from kschedx.autoscalers.cluster_autoscaler.pods import (
-    EXPENDABLE_PRIORITY_CUTOFF,
     EqualPods,
     delay_of,
     pods_to_help,
@@ -28,7 +27,7 @@ from kschedx.cluster.needs import RETRY_SECONDS
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
-from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
+from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, EXPENDABLE_PRIORITY_CUTOFF
 from kschedx.engine.scheduler import Scheduler
 from kschedx.snapshot.group_members import group_creator
 

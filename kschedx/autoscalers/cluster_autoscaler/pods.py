@@ -6,7 +6,6 @@ Differences: a pod with a delay counts at once, and only its node comes later.
 """
 
 from collections.abc import Iterable
-from typing import Final
 
 from kschedx.api.cluster_autoscaler import SCALE_UP_DELAY
 from kschedx.api.pod import Pod
@@ -16,10 +15,8 @@ from kschedx.autoscalers.scale_up import IGNORES_DAEMON_PODS
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
+from kschedx.ecosystem.node_groups import EXPENDABLE_PRIORITY_CUTOFF
 from kschedx.engine.scheduler import Scheduler
-
-EXPENDABLE_PRIORITY_CUTOFF: Final = -10
-"""Priority below which the autoscaler ignores pods (--expendable-pods-priority-cutoff)."""
 
 
 class EqualPods(Record, eq=False):

@@ -19,10 +19,10 @@ from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup
-from kschedx.cluster.daemon_pods import first_pods
+from kschedx.cluster.daemon_pods import DaemonNodes, first_pods
 from kschedx.cluster.new_nodes import clone_node, lasting_taints, per_node_labels
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.ownership import is_one_per_node, owner_of
+from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of
 from kschedx.cluster.placement import HOSTNAME, ZONE, is_zone_label
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.pools import status_map
@@ -74,7 +74,13 @@ class Template(Record, eq=False, dict=True):
         running = [pod for pod in self.like.pods if _is_daemon(pod.pod) and not pod.terminating]
         owners = {owner_of(pod.pod.metadata) for pod in running}
         sets = self.cluster.snapshot.all(DaemonSet).values()
-        if not any(item.template.spec.priority_class_name == _NODE_CRITICAL for item in sets):
+        lacking = (
+            item
+            for item in sets
+            if item.template.spec.priority_class_name == _NODE_CRITICAL
+            if Owner.of(item) not in owners
+        )
+        if not any(DaemonNodes(item).include(NodeView(self._model)) for item in lacking):
             return tuple(running)
         critical = (
             self.cluster.view(pod)

@@ -127,6 +127,13 @@ def template_made_from(pod: Pod, snapshot: Snapshot) -> PodTemplate | None:
     return next((template for template in templates if template.spec.containers), None)
 
 
+def own_empty_dirs(pod: Pod, snapshot: Snapshot) -> set[str]:
+    """Return the names of a pod's emptyDir volumes, without those of injected containers."""
+    names = {volume.name for volume in pod.spec.volumes if volume.empty_dir is not None}
+    template = template_made_from(pod, snapshot) if names else None
+    return names & {volume.name for volume in template.spec.volumes} if template else names
+
+
 def _templates(pod: Pod, snapshot: Snapshot) -> Iterator[PodTemplate]:
     owner = owner_of(pod.metadata)
     if owner is None:

@@ -81,6 +81,7 @@ def _corrected(
     if latest.phrase(Meaning.BACKOFF, Meaning.GROUP_NOT_READY):
         latest = next((reported for reported in events if reported.reason in _FAILED), latest)
     latest = next(later_group_failures(latest, cluster.snapshot), latest)
+    latest = _refused_launch(latest, forecast, cluster) or latest
     author, event = _author(latest), _read(latest, forecast, cluster)
     if event.adds and not (forecast and forecast.node and forecast.node.starting):
         event = _if_repeated(
@@ -110,6 +111,20 @@ def _corrected(
     if says_more:  # Karpenter keeps nominating a NodeClaim that never joins
         return replace(_with_clock(forecast, cluster, 0), remarks=(f"{author} {event.message}",))
     return ScaleUpReport(replace(forecast, node=None, trouble="", retries=retries), event)
+
+
+def _refused_launch(
+    latest: Reported, forecast: ScaleUp | None, cluster: ClusterView
+) -> Reported | None:
+    """Return the cloud's recent refusal, if Karpenter declines a pod that its NodePool suits.
+
+    Karpenter then knows that the pod's offerings are sold out, which no object shows.
+    """
+    node = forecast.node if forecast and latest.reason == "FailedScheduling" else None
+    pool = cluster.snapshot.get(NodePool, node.source) if node else None
+    refusals = events_of(cluster.snapshot, pool, NO_CAPACITY) if pool else ()
+    recent = (each for each in refusals if (each.age(cluster.calendar) or 0) <= GIVE_UP_SECONDS)
+    return next(recent, None)
 
 
 def _if_repeated(

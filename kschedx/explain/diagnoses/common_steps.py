@@ -39,7 +39,11 @@ def wait_step(evidence: Evidence) -> ManualStep | None:
         manifest, it = agree(len(lost), "manifest", "manifests"), agree(len(lost), "it", "them")
         save = f"Save the {manifest} of {name_pods(lost, evidence)} if you need {it} again."
         return advise_waiting("Wait", save) if lost else advise_waiting("Wait")
-    return advise_waiting("Wait for the new node") if evidence.gets_new_node else None
+    if not evidence.gets_new_node:
+        return None
+    outcome = evidence.waiting_outcome if evidence.is_featured else None
+    count = max(outcome.added_count, 1) if outcome else 1
+    return advise_waiting(f"Wait for the new {agree(count, 'node', 'nodes')}")
 
 
 def advise_waiting(action: str, *notes: str) -> ManualStep:

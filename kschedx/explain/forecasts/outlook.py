@@ -1,6 +1,6 @@
 """Whether waiting, preemption or an autoscaler will get a pod a node."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from kschedx.api.meta import Object
@@ -13,6 +13,7 @@ from kschedx.api.words import (
     few_names,
     format_count,
 )
+from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.engine.causes.devices import NoDevices
@@ -31,6 +32,10 @@ from kschedx.snapshot.unknown_fields import PRIORITY
 
 NOTHING_HELPS: Final = "Kubernetes does not solve this by itself, and preemption cannot help."
 HAS_A_NODE: Final = "Preemption cannot help, because the pod has a node."
+_RETRIES: Final[Mapping[Obstacle | None, str]] = {
+    Obstacle.QUOTA: "{} tries again, but gets no node until that quota has room.",
+    Obstacle.FAULT: "{} tries again, but waiting has not helped so far.",
+}
 
 
 def controller_need(evidence: Evidence, *objects: Object, certain: bool = False) -> Need:
@@ -71,11 +76,14 @@ def default_outlook(
         if promised and autoscaler and scale_up is not None and scale_up.node is not None:
             which = "Already starting" if scale_up.node.starting else "The expected node"
             autoscaler = f"{which}: {scale_up.new_node}."  # the promise has named the autoscaler
+            if scale_up.new_node == scale_up.node.group:
+                autoscaler = f"New nodes join {scale_up.node.group}."
         sentences = [*(promised or ["Waiting may help."]), autoscaler, no_preemption]
     elif promised and outcome and outcome.best.placed and outcome.waiting > 1:
         sentences = [*promised, no_preemption, autoscaler]
     elif scale_up is not None and scale_up.retries:
-        again = f"Waiting may help, as {scale_up.autoscaler} tries again."
+        again = _RETRIES.get(scale_up.obstacle, "Waiting may help, as {} tries again.")
+        again = again.format(scale_up.autoscaler)
         sentences = [autoscaler, again, no_preemption]
     elif waiting := waiting or _what_it_waits_for(evidence):
         sentences = [waiting, no_preemption, autoscaler]

@@ -182,10 +182,11 @@ class AddNode(Edit):
         return AddedNodes(self.count, pool.name, zone, machine_type(like.node))
 
     def describe(self, words: Wording) -> str:
-        place = _in_zone(self.added_nodes(words).zone)
+        nodes = self.added_nodes(words)
+        place = _in_zone(nodes.zone)
         if self.needs_new_pool:
             return self._describe_new_kind(words, place)
-        action = f"{self._action(self.count, words)}{place}{self._extra_labels(words)}"
+        action = f"{self._action([nodes], words)}{place}{self._extra_labels(words)}"
         if self.count_at_once:
             return f"{action}, one at a time. All at once, it takes {self.count_at_once}"
         return action
@@ -194,7 +195,7 @@ class AddNode(Edit):
         parts = [edit.added_nodes(words) for edit in (self, *others)]
         if self.needs_new_pool or len({(part.pool, part.machine_type) for part in parts}) > 1:
             return ""
-        action = self._action(sum(part.count for part in parts), words)
+        action = self._action(parts, words)
         zones = Counter[str]()
         for part in parts:
             zones[part.zone] += part.count
@@ -203,11 +204,12 @@ class AddNode(Edit):
         shares = join_all([f"{zones[zone]}{_in_zone(zone)}" for zone in sorted(zones)])
         return f"{action}{self._extra_labels(words)}: {shares}"
 
-    def _action(self, count: int, words: Wording) -> str:
+    def _action(self, parts: Sequence[AddedNodes], words: Wording) -> str:
         """Return words such as "add 2 nodes to pool general (m6i.2xlarge)"."""
         like, home = words.cluster.nodes[self.like].node, words.home
+        count = sum(part.count for part in parts)
         pool, nodes = home.all_pools.by_node[self.like], format_count(count, "node")
-        if pool.maximum is not None:
+        if pool.maximum is not None and all(part.zone in ("", *pool.zones) for part in parts):
             zones = pool.zones_per_setting
             size, most = -(-(len(pool.nodes) + count) // zones), pool.maximum // zones
             each = " per zone" if zones > 1 else ""

@@ -22,9 +22,7 @@ class AutoscalerEdit(Edit):
 
     cost: ClassVar[Cost] = Cost.NODE_ADDED
     ask: ClassVar[str] = NODE_OWNER
-    fixed_caveats: ClassVar[tuple[str, ...]] = (
-        "New nodes cost money, so whoever runs the nodes must agree.",
-    )
+    fixed_caveats: ClassVar[tuple[str, ...]] = ()
 
     @property
     def change(self) -> str:

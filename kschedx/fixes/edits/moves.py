@@ -7,6 +7,7 @@ from typing import ClassVar, Final, Self
 from kschedx.api.pod import Pod
 from kschedx.api.words import agree, few_names, format_count
 from kschedx.cluster.clock import format_roughly
+from kschedx.cluster.mutations.example import own_empty_dirs
 from kschedx.cluster.names import workload_name
 from kschedx.cluster.ownership import pods_in_namespace, template_owner
 from kschedx.cluster.views import ClusterView
@@ -82,7 +83,7 @@ class MovePod(Edit):
         """
         moved = cluster.snapshot.all(Pod)[self.pod]
         mark = f"{_MARK}={zlib.crc32(self.pod.encode()):08x}"
-        has_data = _has_scratch_data(moved)
+        has_data = any(volume.empty_dir is not None for volume in moved.spec.volumes)
         timeout = f"--timeout={10 + (moved.spec.termination_grace_period_seconds or 0) // 60}m"
         delete_data = ["--delete-emptydir-data"] if has_data else []
         options = f"--pod-selector={mark}", timeout, *delete_data
@@ -149,9 +150,7 @@ def move_prices(edits: Edits, words: Wording) -> Iterator[str]:
         work = f"{at_most}{format_roughly(seconds)} of work" if seconds else "the work so far"
         verb = agree(len(workloads), *_PRICES[price]).format(work)
         yield f"{few_names(workloads)} {verb}."
-    if keys := [move.pod for move in moves if _has_scratch_data(pods[move.pod])]:
+    if keys := [
+        move.pod for move in moves if own_empty_dirs(pods[move.pod], words.cluster.snapshot)
+    ]:
         yield f"The emptyDir data of {words.pods(keys)} is lost."
-
-
-def _has_scratch_data(pod: Pod) -> bool:
-    return any(volume.empty_dir is not None for volume in pod.spec.volumes)

@@ -70,9 +70,8 @@ def _write_workloads(page: Page, workloads: Sequence[WorkloadReadiness], limit: 
     if rest := workloads[len(shown) :]:
         lose = sum(each.after < each.before for each in rest)
         down = sum(not each.lowest for each in rest)
-        page.prose(
-            f"... and {len(rest)} more, of which {down} drop to 0 and {lose} end lower", indent=2
-        )
+        harm = f", of which {down} drop to 0 and {lose} end lower" if down or lose else ""
+        page.prose(f"... and {len(rest)} more{harm}", indent=2)
 
 
 def _write_details(page: Page, report: DrainReport) -> None:

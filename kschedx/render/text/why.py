@@ -44,6 +44,8 @@ def render_why(report: WhyReport, style: Style) -> str:
     if report.full_answer is not None:  # the hint to use --fix needs a target
         style = replace(style, arguments=_arguments_for(report.overview[0].target, style))
         report = report.for_people
+    if report.has_one_answer and not style.details:
+        report = replace(report, overview=report.overview[:1])
     also = report.also_reported
     most = len(also.items) if style.details else min(len(also.items), _MAX_REPORTS)
     for count in range(most, 1, -1):  # a long answer has room for fewer reports

@@ -9,6 +9,7 @@ from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
 from kschedx.api.record import Record, replace
+from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import Obstacle
 from kschedx.cluster.events import events_of
 from kschedx.cluster.needs import Need, NeedKind
@@ -191,7 +192,7 @@ def more_addresses_step(node: NodeView) -> ManualStep:
     return ManualStep(action, tuple(ways), approach=Approach.ADD_CAPACITY)
 
 
-_STEPS: Final = {
+OBSTACLE_STEPS: Final = {
     Obstacle.LIMIT: "Raise the {limit} of {group}",
     Obstacle.QUOTA: "Raise the quota in your cloud account, or free some of it",
     Obstacle.NO_MACHINE: (
@@ -201,6 +202,12 @@ _STEPS: Final = {
         "Repair or remove the group's nodes that are not Ready, unless they are new"
     ),
     Obstacle.FAULT: "Find out why {autoscaler} gets no working node, and repair that",
+}
+_KARPENTER_FAULTS: Final = {
+    Why.ONCE_READY: "Repair the NodeClass of {group}, so that it is ready",
+    Why.NEVER_JOINED: (
+        "Check the image, user data, role and network in the NodeClass, and undo a recent change"
+    ),
 }
 
 
@@ -266,11 +273,18 @@ class AutoscalerHeldBack(LacksRoom):
             confirm = kubectl("describe", "nodepools,nodeclaims")
         elif scale_up.event is None or self.obstacle == Obstacle.NOT_READY:
             confirm = kubectl("describe", "configmap", STATUS_MAP, "-n", "kube-system")
-        action, group = _STEPS[Obstacle(self.obstacle)], f"a {scale_up.groups} that suits the pod"
+        action, group = (
+            OBSTACLE_STEPS[Obstacle(self.obstacle)],
+            f"a {scale_up.groups} that suits the pod",
+        )
         if scale_up.event is None and scale_up.nearest is not None:
             group = f"{scale_up.groups} {scale_up.nearest.name}"
         elif self.autoscaler != KARPENTER and (name := _common_group(evidence)):
             group = f"{scale_up.groups} {name}, or of another one that suits the pod"
+        nearest = scale_up.forecast.nearest
+        cause = scale_up.forecast.trouble or (nearest and nearest.reason)
+        if isinstance(cause, Reason) and cause.why in _KARPENTER_FAULTS:
+            action = _KARPENTER_FAULTS[cause.why]
         limit = "limit" if self.autoscaler == KARPENTER else "maximum size"
         if scale_up.event is not None and scale_up.event.is_cluster_limit:
             quota = _capacity_quota(evidence)

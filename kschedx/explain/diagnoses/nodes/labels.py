@@ -267,7 +267,10 @@ class NoMatchingNode(Diagnosis):
         rule = f"{'the label' if plain else 'its rule'} {self.unmet[0]}"
         if allowed and len(nodes) == 1:
             return f"its only possible node, {nodes[0]}, {'lacks' if plain else 'fails'} {rule}"
-        return f"no node{allowed} {'has' if plain else 'meets'} {rule}"
+        lack = f"no node{allowed} {'has' if plain else 'meets'} {rule}"
+        if (scale_up := evidence.scale_up) is not None and scale_up.adds and not allowed:
+            return f"{lack} yet, but {scale_up.autoscaler} {scale_up.verb} one"
+        return lack
 
     def shared_reason(self, evidence: Evidence) -> str:
         if not self.unmet:

@@ -4,6 +4,7 @@ from collections.abc import Collection, Iterator
 
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record
+from kschedx.cluster.mutations.example import own_empty_dirs
 from kschedx.cluster.operators import (
     Operated,
     deliverer,
@@ -107,8 +108,8 @@ class Operators:
         return Managed(top, live.pod.namespace) if top is not None and known else None
 
     def has_local_data(self, live: LivePod) -> bool:
-        """Whether the pod has an emptyDir volume other than its operator's scratch space."""
-        names = {volume.name for volume in live.pod.spec.volumes if volume.empty_dir is not None}
+        """Whether the pod has an emptyDir volume other than an operator's or a proxy's."""
+        names = own_empty_dirs(live.pod, self._world.initial.snapshot)
         top = operator_of_pod(live.pod, self._world.initial.snapshot) if names else None
         return bool(names.difference(SCRATCH_VOLUMES.get(top.group, ()) if top else ()))
 
