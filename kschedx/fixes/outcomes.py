@@ -1,11 +1,13 @@
 """The outcomes of edits for a pod's whole workload, as the simulator computes them."""
 
 from itertools import dropwhile
+from typing import Any, cast
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.work import Allowance, SearchKind
-from kschedx.cluster.ownership import Owner, owner_of, template_owner
+from kschedx.api.workloads.job import Job
+from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.amounts import least
 from kschedx.fixes.edits.added_nodes import AddNode
@@ -96,8 +98,9 @@ class Outcomes:
         elif changed != pod and not (item and any(isinstance(e, PodEdit) for e in edits)):
             # No controller makes the changed pods, so the user recreates them.
             pods = (live.pod for live in pods_under(course.owner, course.before.store))
-            if (job := template_owner(pod, cluster.snapshot)) and job.runs_to_completion:
-                cluster = cluster.with_objects([apply_to_workload(edits, job)])
+            job = course.before.store.workloads.get(course.owner)
+            if isinstance(job, Job):
+                cluster = cluster.with_objects([apply_to_workload(edits, cast("Any", job))])
             else:  # only a Job's running pods go with it
                 pods = (each for each in pods if each.key == pod.key or not each.spec.node_name)
             new = (apply_all(edits, _unscheduled(each), self.cluster)[0] for each in pods)

@@ -11,6 +11,7 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import agree, few_names
+from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Templated
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import relative_name, workload_name
@@ -479,7 +480,8 @@ class PodEdit(Edit):
             return Step(self.code, self.message, target)
         item = recreatable(target, pod, snapshot)
         # The priority is computed from the class, and is in no manifest.
-        written = Pod(spec=written_spec(item or pod)).with_spec(priority=None)
+        job = snapshot.get(Job, f"{pod.namespace}/{target.name}") if target.kind == "Job" else None
+        written = Pod(spec=written_spec(item or job or pod)).with_spec(priority=None)
         patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
         patch = patch or self.unread_patch(item and snapshot.original(item), path)
         command = recreate_command(item, patch, snapshot) if item and patch else ""
