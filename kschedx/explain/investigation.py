@@ -22,7 +22,7 @@ from kschedx.explain.diagnoses.common_steps import wait_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.table import diagnose
 from kschedx.explain.evidence import Evidence, workload_evidence
-from kschedx.explain.forecasts.outlook import on_preemption
+from kschedx.explain.forecasts.outlook import after_termination, on_preemption
 from kschedx.explain.leads.actors import ActorState
 from kschedx.explain.leads.blame import (
     Followed,
@@ -162,7 +162,8 @@ class Investigation(Record, dict=True):
         """Sentences on whether waiting, preemption or an autoscaler helps."""
         lead = self.decisive or next((o for o in self.leads if o.outlook and o.sentences), None)
         if lead is None or not lead.outlook:
-            return tuple(self.diagnosis.outlook(self.evidence))
+            later = () if self.is_stuck else after_termination(self.evidence)
+            return later or tuple(self.diagnosis.outlook(self.evidence))
         return lead.outlook, *on_preemption(self.evidence)
 
     @cached_property

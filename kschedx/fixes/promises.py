@@ -225,8 +225,8 @@ def _evictions(outcome: Outcome, words: Wording, action: Action) -> Iterator[str
         yield from () if action is Action.PREEMPT else [f"It then evicts {victims}."]
     if others := [_pods_of(each, words) for each in outcome.evicted_instead]:
         yield f"It may evict {few_names(others, 'or')} instead."
-    elif len(outcome.victims) != len(outcome.best.victims) > 1:
-        yield "The number of victims depends on timing."
+    if outcome.cascades:
+        yield "Evicted pods preempt others in turn, so more or other pods may be hit."
     if broken := [words.name(key) for key in outcome.broken_budgets]:
         yield f"That breaks disruption {noun_and_names('budget', broken)}."
     elif not snapshot.read(PodDisruptionBudget):
@@ -246,8 +246,8 @@ def _replacements(outcome: Outcome, words: Wording) -> Iterator[str]:
         yield f"{words.names(bare)} {has} no controller and would not come back."
     count, pending = len(outcome.victims) - len(bare), outcome.left_pending - len(bare)
     if pending:
-        some = agree(count, "the evicted pod", f"{pending} of them")
-        some = "they" if pending == count > 1 and not bare else some
+        some = agree(count, "the evicted pod", f"{pending} of the evicted pods")
+        some = "the evicted pods" if pending == count > 1 and not bare else some
         yield begin_sentence(f"{some} then {agree(pending, 'fits', 'fit')} no node")
     elif any(each.returning is None for each in lost):
         yield "Not checked: whether the evicted pods come back."

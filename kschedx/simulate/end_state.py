@@ -75,6 +75,7 @@ class EndState(Record, dict=True):
             added_nodes=tuple(self._added_nodes()),
             evictions=tuple(self._evictions()),
             evicted_instead=self._evicted_instead(),
+            cascades=self._cascades,
             broken_budgets=self._broken_budgets(),
             others_placed=tuple(self._others_placed()),
             assumptions=tuple(self._controller.update_assumptions()) if self._controller else (),
@@ -208,6 +209,17 @@ class EndState(Record, dict=True):
                 victims = filter(None, map(self.before.store.pods.get, event.facts["victims"]))
                 losers.update(victim.owner for victim in victims)
         return found
+
+    @property
+    def _cascades(self) -> bool:
+        """Whether a pod preempts after its own workload has lost a pod to preemption."""
+        losers = set[Owner | None]()
+        for event in self._preemptions:
+            if event.workload is not None and event.workload in losers:
+                return True
+            victims = filter(None, map(self.before.store.pods.get, event.facts["victims"]))
+            losers.update(map(self.before.store.workload_of, victims))
+        return False
 
     @cached_property
     def _victims(self) -> list[LivePod]:

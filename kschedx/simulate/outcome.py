@@ -107,6 +107,8 @@ class Outcome(Record):
     evictions: tuple[Evictions, ...] = ()
     evicted_instead: tuple[ObjectName, ...] = ()
     """Further workloads whose pods the scheduler may choose as victims instead."""
+    cascades: bool = False
+    """Whether evicted pods preempt in turn. The victims then depend on timing, and are a guess."""
     broken_budgets: tuple[str, ...] = ()
     """The PodDisruptionBudgets that the evictions violate, as "namespace/name"."""
     others_placed: tuple[str, ...] = ()
@@ -176,7 +178,8 @@ class Outcome(Record):
         lost = {each.workload for end in ends for each in end.preempted}
         possible = lost.union(*(end.evicted_instead for end in ends))
         certain = {each.workload for each in worst.preempted}
-        worst = replace(worst, evicted_instead=tuple(sorted(possible - certain)))
+        instead, cascades = tuple(sorted(possible - certain)), any(end.cascades for end in ends)
+        worst = replace(worst, evicted_instead=instead, cascades=cascades)
         differs = others and _progress(others[-1]) != _progress(worst)
         return replace(worst, otherwise=others[-1]) if differs else worst
 

@@ -9,6 +9,7 @@ import pytest
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.core import ConfigMap
+from kschedx.api.event import Event
 from kschedx.api.node import Node
 from kschedx.autoscalers.cluster_autoscaler.answers import NodeGroupAnswers
 from kschedx.autoscalers.cluster_autoscaler.groups import node_groups
@@ -154,3 +155,16 @@ def test_groups_from_node_labels_and_from_the_status_are_merged() -> None:
 
     members = {node_group.name: [each.name for each in node_group.nodes] for node_group in groups}
     assert members == {"eks-gpu-1": [], "workers": ["n1", "n2"]}
+
+
+@pytest.mark.parametrize(("value", "adds"), [("gpu", False), ("other", None)])
+def test_group_without_nodes_has_the_taint_that_events_name_after_it(value, adds) -> None:
+    message = f"pod didn't trigger scale-up: 1 node(s) had untolerated taint {{dedicated: {value}}}"
+    about = {"metadata": {"name": "e"}, "reason": "NotTriggerScaleUp", "message": message}
+    empty = {"name": "eks-gpu-1", "health": {"status": "Healthy", "maxSize": 5}}
+    full, waiting = pod("old", requests={"cpu": "4"}, node="n1"), pod("new", requests={"cpu": "1"})
+    objects = worker(), full, waiting, status(group(most=1), empty), msgspec.convert(about, Event)
+
+    found = NodeGroupAnswers(cluster(*objects), KubeScheduler(RELEASE)).answer(waiting)
+
+    assert found.adds is adds

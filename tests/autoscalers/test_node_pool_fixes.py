@@ -139,6 +139,34 @@ def test_repeated_refusals_of_spot_lead_to_on_demand(screen):
     assert "1. Allow on-demand machines in NodePool web. Karpenter then adds a node." in found
 
 
+def test_pod_that_karpenter_declines_after_a_refusal_needs_other_machines(screen):
+    declined = event(
+        "Pod", "web-1", "FailedScheduling", "no instance type has the required offering"
+    )
+
+    found = screen([node_pool(cpu=100), *workload(1), refusal("web-aaaaa"), declined])
+
+    assert 'failed to add a node: its event says "InsufficientInstanceCapacity"' in found
+    assert "1. Allow another instance type or zone" in found
+
+
+def test_pool_that_is_not_ready_needs_its_node_class_repaired(screen):
+    pool = node_pool(cpu=100)
+    pool["status"]["conditions"][1]["status"] = "False"
+
+    assert "1. Repair the NodeClass of NodePool web" in screen([pool, *workload(1)])
+
+
+def test_workload_gets_one_answer_if_one_fix_helps_all_its_pods(screen):
+    meta = {"labels": LABELS, "creationTimestamp": NOW}
+    claim = item("NodeClaim", "web-x", "karpenter.sh/v1", meta, status={"providerID": "j", **ROOM})
+
+    found = screen([node_pool(cpu=8), *workload(3), claim], "why", "sts/web")
+
+    assert "has 3 Pending pods, such as web-1:" in found
+    assert "For the next reason" not in found
+
+
 def test_one_refusal_changes_nothing(screen):
     assert "Waiting should help" in screen([node_pool(cpu=100), *workload(1), refusal("web-aaaaa")])
 

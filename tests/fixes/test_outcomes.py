@@ -45,7 +45,7 @@ def test_waiting_names_the_victims_of_all_pods(why):
 
     assert "Preemption helps only 3 of the 4 waiting pods." in screen
     assert "The scheduler would evict all 6 pods of Deployment scorer" in screen
-    assert "They then fit no node." in screen
+    assert "The evicted pods then fit no node." in screen
     (lost,) = found["waitingOutcome"]["evictions"]
     assert (len(lost["pods"]), lost["of"], lost["returning"]) == (6, 6, 0)
 
@@ -170,3 +170,43 @@ def test_pods_may_preempt_until_the_new_node_of_the_same_fix_joins(why):
     fixes = found["fixes"]["items"]
     (fix,) = (each for each in fixes if each["addedNodes"] and each["steps"][0]["command"])
     assert [each["workload"]["name"] for each in fix["outcome"]["evictions"]] == ["cart"]
+
+
+def test_changed_job_is_recreated_with_its_running_pods(why):
+    job = deployment("batch", "2100m")[0] | {"apiVersion": "batch/v1", "kind": "Job", "status": {}}
+    job["spec"] = {"parallelism": 2, "template": job["spec"]["template"]}
+    pods = [
+        pod(f"batch-{n}", "2100m", on=on, owner=("Job", "batch")) for n, on in enumerate(("a", ""))
+    ]
+
+    _, found = why([node("a"), job, *pods], "job/batch")
+
+    (fix,) = (f for f in found["fixes"]["items"] if f["steps"][0]["code"] == "lower-request")
+    assert (fix["outcome"]["lowestReady"], fix["outcome"]["ready"]) == (0, 2)
+    assert "from 2100m to 2000m," in fix["sentences"][0]
+
+
+def test_waiting_for_a_terminating_pod_names_the_victims_of_later_pods(why):
+    leaving = pod("old", "4", on="a")
+    leaving["metadata"]["deletionTimestamp"] = "2100-01-01T00:00:00Z"
+    waiting = stateful_set("db", "3", "", priority=9)
+    waiting[0]["spec"]["replicas"] = 2
+    waiting[-1]["status"]["nominatedNodeName"] = "a"
+    items = [node("a"), node("b"), leaving, *deployment("cart", "3", "b"), *waiting]
+
+    screen, found = why(items, "sts/db")
+
+    assert found["situation"] == "waiting-for-terminating"
+    assert "would evict the only pod of Deployment cart" in screen
+
+
+def test_cascade_of_preemptions_is_said_to_be_uncertain(why):
+    middle = deployment("cart", "3", "a", priority=5)
+    high = deployment("run", "3", "", priority=9, nodeSelector={HOST: "a"})
+
+    screen, found = why(
+        [*map(node, "ab"), *middle, *deployment("low", "3", "b"), *high], "deploy/run"
+    )
+
+    assert found["waitingOutcome"]["cascades"]
+    assert "Evicted pods preempt others in turn" in screen

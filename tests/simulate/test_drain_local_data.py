@@ -3,7 +3,7 @@
 import pytest
 
 from tests.simulate import operators
-from tests.simulate.clusters import Raw, budget, stateful_set
+from tests.simulate.clusters import Raw, budget, deployment, stateful_set
 from tests.simulate.drains import HOST, Parts, answer, pool, with_volumes
 
 NODES = ("n1", "n2", "n3")
@@ -39,6 +39,19 @@ def test_only_an_operators_own_scratch_space_is_not_lost_data(
         return "emptyDir data" in got.text
 
     assert (is_lost(scratch), is_lost(data)) == (False, True)
+
+
+@pytest.mark.parametrize("is_injected", [False, True])
+def test_empty_dir_that_only_the_pods_have_is_not_lost_data(is_injected: bool) -> None:
+    items = deployment("web", "1", "n1", "n2")
+    for item in items:
+        if item["kind"] == "Pod" or not is_injected:
+            spec = item["spec"] if item["kind"] == "Pod" else item["spec"]["template"]["spec"]
+            spec["volumes"] = [{"name": "istio-envoy", "emptyDir": {}}]
+
+    got = answer([pool("aaa"), items], "simulate-drain n1 --delete-emptydir-data")
+
+    assert ("emptyDir data" in got.text) != is_injected
 
 
 def brokers(*nodes: str) -> Parts:

@@ -92,6 +92,17 @@ def default_outlook(
     yield from filter(None, sentences)
 
 
+def after_termination(evidence: Evidence) -> tuple[str, ...]:
+    """Return the outcome of waiting, if the end of a pod does not help the whole workload."""
+    is_due = evidence.situation is Situation.WAITING_FOR_TERMINATING
+    outcome = evidence.waiting_outcome if is_due else None
+    if outcome is None or outcome.not_checked or not outcome.placed:
+        return ()
+    words = Wording(evidence.pod, evidence.cluster, evidence.pod.namespace)
+    is_enough = outcome.placed == outcome.waiting and not outcome.victims
+    return () if is_enough else tuple(promise(outcome, words, Action.WAIT))
+
+
 def on_preemption(evidence: Evidence) -> Iterator[str]:
     """Yield the part of an outlook that does not depend on whether waiting helps."""
     scale_up = evidence.scale_up
