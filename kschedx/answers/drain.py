@@ -112,9 +112,12 @@ def simulate_drain(
     further = with_needed_options(stuck) if blocks else stuck
     blocking = blocking_pods(further, on_progress) if blocks else {}
     teller = DrainTeller(simulated, worst, until_force)
-    second = () if further is stuck else DrainTeller(further, describe(further)).next_obstacle()
+    second = None if further is stuck else DrainTeller(further, describe(further)).next_obstacle()
     named = further.blocked[0].budgets if second else ()
     told = teller.story(outcome, (key for key in blocking if key not in named))
+    if second is not None:  # anybody can add an option, so the budget is the answer
+        first = f"Before that, {told.cause}.", *told.sentences
+        told = replace(second, sentences=second.sentences[:2], warnings=(*first, *told.warnings))
     told = with_webhooks(told, simulated.world, completes=outcome is DrainOutcome.COMPLETES)
     if outcome is DrainOutcome.COMPLETES and eviction_webhooks(simulated.world):
         outcome = DrainOutcome.NOT_CHECKED
@@ -125,7 +128,7 @@ def simulate_drain(
         cause=told.cause,
         is_conditional=told.is_conditional,
         story=told.sentences,
-        warnings=(*second, *seen.depends_on, *told.warnings, *_earlier_risk(seen), *notes),
+        warnings=(*seen.depends_on, *told.warnings, *_earlier_risk(seen), *notes),
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         nodes=tuple(nodes),
@@ -150,7 +153,8 @@ def simulate_drain(
     accepted = refusal_fixes(
         stuck, {owner: None for key in blocking for owner in stuck.refusals(key)}
     )
-    fixes = (*accepted, *with_first_step(stuck, fixes or manual_fixes(stuck, worst)))[:MAX_FIXES]
+    fixes = with_first_step(further if second else stuck, fixes or manual_fixes(stuck, worst))
+    fixes = (*accepted, *fixes)[:MAX_FIXES]
     last = with_last_resort(stuck, tuple(blocking.values()), Fixes(fixes, avoid))
     fixes, avoid = last.items, last.avoid
     options_suffice = any(len(fix.edits) == 1 for fix in avoid)

@@ -39,6 +39,7 @@ from kschedx.fixes.edits.nodes import RemoveTaint
 from kschedx.fixes.edits.placement import AddToleration, KeepOnOneNode, RunBeside
 from kschedx.fixes.edits.workloads import ReduceReplicas
 from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.fixes.harm import harm
 from kschedx.fixes.node_pools import is_up_to
 from kschedx.fixes.operator_jobs import RecreateJob
 from kschedx.fixes.order import ROLLBACK_PLACE, in_order
@@ -118,6 +119,7 @@ class PodFixSearch(Record, dict=True):
             return Fixes(last) if last else None
         searched = searched or Fixes()
         found = (*map(self._with_note_on_pool, searched.items), *self._rollback_fixes(manual))
+        found += tuple(self._toleration_fixes(found))
         items = (
             *(self._replayed_or_not(step, found) for step in manual),
             *self._autoscaler_fixes(),
@@ -317,6 +319,17 @@ class PodFixSearch(Record, dict=True):
         for found in self.evidence.pool_fixes.values():
             for fix in found.items:
                 yield self._tested(replace(fix, approach=Approach.ADD_CAPACITY, targeted=True))
+
+    def _toleration_fixes(self, found: Sequence[Fix]) -> Iterator[Fix]:
+        """Yield the toleration that gets the pod no node now, but one from the autoscaler."""
+        search, scale_up = self.evidence.pool_search, self.evidence.scale_up
+        if not (search and scale_up) or any(fix.codes == (AddToleration.code,) for fix in found):
+            return
+        pod, cluster = self.evidence.pod, self.evidence.cluster
+        for edits in islice(filter(self._allows, search.tolerations(scale_up.forecast)), 1):
+            fix = self._tested(Fix(edits, steps=steps(edits, pod, cluster), approach=Approach.JOIN))
+            if fix.complete and not harm(edits, pod, cluster, pod.namespace):
+                yield replace(fix, targeted=True)
 
     def _rollout_fixes(self) -> Iterator[Fix]:
         """Yield the fix that unblocks the rollout, if the pod's workload is stuck in one."""

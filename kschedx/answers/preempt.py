@@ -127,7 +127,7 @@ def _with_promise(report: PreemptReport, words: Wording) -> PreemptReport:
         rows = []
         for lost in outcome.preempted:
             work = max(work_seconds(pods[key], words.cluster) for key in lost.pods)
-            rows.append(VictimRow.of(lost, work, words.namespace))
+            rows.append(VictimRow.of(lost, work, outcome.workload))
     sentences = tuple(promise(outcome, words, Action.PREEMPT)) if outcome else ()
     if outcome is None and rows and not report.on_node:
         sentences = ("Not checked: what other waiting pods of its workload would evict.",)
@@ -244,7 +244,7 @@ def _fixes(report: PreemptReport, edit: RaisePriority | None, pod: Pod, replay: 
     before = [each for each in others if each.approach is not None and each.approach <= last]
     if fix.is_partial:
         before = [each for each in others if each.replayed and each.complete]
-    before = [] if report.is_class_assumed else before[:2]
+    before = [] if report.is_class_assumed and not fix.is_partial else before[:2]
     items = *before, fix, *(each for each in others if each not in before)
     avoid = tuple(each for each in fixes.avoid if edit.code not in each.codes)
     return replace(fixes, items=items, avoid=avoid)

@@ -121,7 +121,13 @@ class KarpenterAnswers(Autoscaler):
 
     def _planning(self, pods: Sequence[Pod]) -> _Planning:
         """Return the passes in which these pods count as unschedulable."""
-        marked = [new for pod in pods if (new := _mark_unschedulable(pod)) is not pod]
+        stored = self._cluster.snapshot.all(Pod)
+        marked = [
+            new
+            for pod in pods
+            if (new := _mark_unschedulable(pod)) is not pod
+            or stored.get(pod.key, pod).spec.tolerations != pod.spec.tolerations
+        ]
         if not marked:
             return self._current
         snapshot = self._cluster.snapshot.with_objects(marked)

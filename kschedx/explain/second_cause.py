@@ -39,7 +39,10 @@ class Repair(Record):
             return None
         pod = self.change_pod(evidence.pod)
         after = evidence.replay_in(pod, self._cluster(evidence))
-        return after if after.situation in _STAYS_PENDING else None
+        if after.situation not in _STAYS_PENDING:
+            return None
+        autoscaler = evidence.replay_autoscaler if pod != evidence.pod else None
+        return None if autoscaler and autoscaler(pod).adds else after
 
     def _cluster(self, evidence: Evidence) -> ClusterView:
         """Return the cluster with the repair, which reaches the pod's waiting siblings too."""

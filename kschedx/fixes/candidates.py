@@ -305,11 +305,9 @@ def _claim_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
 
     Each edit provides the claim with a StorageClass that uses WaitForFirstConsumer.
     """
-    late = sorted(
-        item.name
-        for item in cluster.snapshot.all(StorageClass).values()
-        if item.volume_binding_mode == WAIT_FOR_FIRST_CONSUMER
-    )
+    classes = cluster.snapshot.all(StorageClass)
+    late = sorted(n for n in classes if classes[n].volume_binding_mode == WAIT_FOR_FIRST_CONSUMER)
+    default = [name for name in late if classes[name].is_default]
     for cause in attempt.prefilter.causes if attempt.prefilter is not None else ():
         if isinstance(cause, ClaimNotBound):
             claim = cluster.snapshot.all(PersistentVolumeClaim)[cause.claim]
@@ -317,9 +315,9 @@ def _claim_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
                 continue  # a provisioner refuses a claim that has a selector
         elif not isinstance(cause, ClaimNotFound):
             continue
-        # Of the classes that work, the search keeps the first, so only a similar one is tried.
+        # Of the classes that work, the search keeps the first, so only the likeliest is tried.
         wanted = class_of(claim) if isinstance(cause, ClaimNotBound) else ""
-        for name in closest_names(wanted, late, 1) or late[:_MAX_CLASSES]:
+        for name in closest_names(wanted, late, 1) or default or late[:_MAX_CLASSES]:
             yield (ProvideClaim.of(cause.claim, name, cluster),)
 
 

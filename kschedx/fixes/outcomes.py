@@ -74,16 +74,19 @@ class Outcomes:
         if outcome and outcome.stop and not (outcome.reaches_goal or outcome.not_checked):
             edits = tuple(edit.for_more(outcome.wanted - outcome.ready or 1) for edit in edits)
         goal = self.of(edits, pod)
-        if goal is None or not goal.reaches_goal or not any(edit.milder() for edit in edits):
+        # Nodes beside another edit may be needless, if an autoscaler then adds them.
+        has_nodes = any(isinstance(edit, AddNode) for edit in edits[1:])
+        has_choice = has_nodes or any(edit.milder() for edit in edits)
+        if goal is None or not goal.reaches_goal or not has_choice:
             return self.tested(fix, pod)
         if goal.is_matched_by(self.of((), pod)):  # waiting would do, so any amount seems enough
             return self.tested(fix, pod)
 
         def is_enough(milder: Edits) -> bool:
             other = self.of(milder, pod)
-            return goal.is_matched_by(
-                replace(other, added_nodes=()) if other and may_grow else other
-            )
+            if other is not None and (may_grow or has_nodes):
+                other = replace(other, added_nodes=())
+            return goal.is_matched_by(other)
 
         edits = least(edits, is_enough)
         return self.tested(fix if edits == fix.edits else replace(fix, edits=edits, nodes=()), pod)

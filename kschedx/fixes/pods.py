@@ -18,6 +18,7 @@ from kschedx.cluster.restart_groups import stopped_with
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import NOT_CHECKED, FilterResult
+from kschedx.engine.causes.claims import VolumeOutOfReach
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.candidates import candidates, deletion_candidates, is_fixable, only_cordoned
 from kschedx.fixes.edits.added_nodes import AddNode
@@ -28,7 +29,7 @@ from kschedx.fixes.edits.edit import Approach, Edit, Edits, apply_all
 from kschedx.fixes.edits.nodes import LabelNode, Uncordon
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.edits.priority import RaisePriority
-from kschedx.fixes.edits.resources import LowerPodRequest, LowerRequest
+from kschedx.fixes.edits.resources import CapRequest, LowerPodRequest, LowerRequest
 from kschedx.fixes.edits.workloads import ReduceReplicas, SetStrategy
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import eviction_harm, harm, is_deep_cut, preemption_harm, reservation_harm
@@ -166,7 +167,9 @@ class _PodProblem(FixProblem[Trial]):
     def _candidates(self, attempt: Attempt, cluster: ClusterView, order: Order) -> list[Edits]:
         home = Home(attempt.pod.pod, cluster)
         closed = frozenset() if self.hints.anywhere else home.foreign
-        if self.hints.never_met:  # its own pools will never do, so one that is open to all may
+        own = (causes for name, causes in attempt.grouped.causes.items() if name not in closed)
+        is_cut_off = all(any(isinstance(c, VolumeOutOfReach) for c in causes) for causes in own)
+        if self.hints.never_met or is_cut_off:  # its own pools will never do, so an open one may
             closed -= home.access.tolerated
         return candidates(attempt, home, order, closed)
 
@@ -184,7 +187,9 @@ class _PodProblem(FixProblem[Trial]):
             fix = self._with_nodes(fix.edits if fix else edits, approach) or fix
         if fix is None and is_typo:
             fix = self._correction_without_node(edits)
-        return fix and replace(fix, targeted=targeted or self.order.is_free(edits))
+        # Larger nodes only last until a VerticalPodAutoscaler outgrows them too.
+        is_cap = isinstance(edits[0], CapRequest) and edits[0].resource in self.hints.never_met
+        return fix and replace(fix, targeted=targeted or is_cap or self.order.is_free(edits))
 
     def _with_nodes(self, edits: Edits, approach: Approach) -> Fix | None:
         """Return a repair that places the pod, with new nodes for the rest of its workload."""

@@ -1,7 +1,9 @@
 """The changes of NodePools and node groups with which an autoscaler adds a node for a pod."""
 
+from collections.abc import Iterator
 from typing import cast
 
+from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
 from kschedx.autoscalers.autoscaler import Autoscaler
@@ -11,6 +13,8 @@ from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.autoscaler import (
     NodePoolEdit,
 )
+from kschedx.fixes.edits.edit import Edits
+from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.node_groups import NodeGroupSearch
 from kschedx.fixes.node_pools import node_pool_fixes
@@ -34,6 +38,15 @@ class PoolFixSearch(Record):
         if of_karpenter.limit_hit and scale_up.nearest is not None:
             found.setdefault(scale_up.nearest.name, Fixes(limit_hit=True))
         return found
+
+    def tolerations(self, scale_up: ScaleUp) -> Iterator[Edits]:
+        """Yield the tolerations for each NodePool that the pod selects, if none suits it so far."""
+        own = () if any(each.suits for each in scale_up.own_pools) else scale_up.own_pools
+        for each in own:
+            pool = self.cluster.snapshot.get(NodePool, each.name) if each.is_selected else None
+            taints = pool.spec.template.spec.taints if pool else ()
+            if lacking := [taint for taint in taints if taint.key in each.untolerated]:
+                yield tuple(AddToleration(t.key, t.value, t.effect) for t in lacking)
 
     def _of_node_groups(self, scale_up: ScaleUp) -> dict[str, Fixes]:
         if self.outcomes is None or pools_of(self.cluster).status is None or scale_up.reason:

@@ -7,7 +7,7 @@ from kschedx.api.record import Record
 from kschedx.api.words import agree, join_names
 from kschedx.cluster.clock import format_roughly
 from kschedx.cluster.names import relative_name
-from kschedx.cluster.references import PodReference
+from kschedx.cluster.references import ObjectName, PodReference
 from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome
 
 
@@ -50,14 +50,17 @@ class VictimRow(Record):
     """The number of the pods that are not known to run again."""
 
     @classmethod
-    def of(cls, lost: Evictions, work_seconds: int, namespace: str) -> Self:
+    def of(cls, lost: Evictions, work_seconds: int, preempting: ObjectName) -> Self:
         """Return the row for a workload. `work_seconds` is the most that one of its pods loses."""
+        namespace = preempting.namespace
         count, owner = len(lost.pods), lost.workload
         name = f"{owner.kind} {relative_name(f'{owner.namespace}/{owner.name}', namespace)}"
         share = agree(count - 1, "both", f"all {count}") if count == lost.of else ""
         pods = f"{share or f'{count} of the {lost.of}'} pods of {name}"
         pods = agree(count, relative_name(lost.pods[0], namespace), pods)
         fate = _fate(count, lost.returning, work_seconds, is_bare=owner.kind == BARE_POD)
+        if owner == preempting and lost.returning == count:
+            fate = "would be replaced by its new pods"
         return cls(lost.priority, pods, fate, count, count - (lost.returning or 0))
 
     @classmethod

@@ -168,3 +168,12 @@ def test_group_without_nodes_has_the_taint_that_events_name_after_it(value, adds
     found = NodeGroupAnswers(cluster(*objects), KubeScheduler(RELEASE)).answer(waiting)
 
     assert found.adds is adds
+
+
+def test_group_that_the_pod_selects_is_the_one_whose_reason_is_told() -> None:
+    gpu = node("n2", labels={"eks.amazonaws.com/nodegroup": "zgpu"}, taints=[taint("gpu")])
+    selector = {"nodeSelector": {"eks.amazonaws.com/nodegroup": "zgpu"}}
+
+    found = answer([worker(), gpu], status(group(), group("eks-zgpu-1")), selector, "1")
+
+    assert found.headline.startswith("Cluster Autoscaler adds no node to node group zgpu: ")

@@ -66,9 +66,10 @@ def refusal(name):
 
 @pytest.fixture
 def screen(tmp_path):
-    def run(objects, *question):
+    def run(objects, *question, taints=()):
         done = dict.fromkeys(("karpenter.sh/registered", "karpenter.sh/initialized"), "true")
-        node = item("Node", "n1", meta={"labels": LABELS | done}, spec={"providerID": "i"})
+        spec = {"providerID": "i", "taints": [{"key": k, "effect": "NoSchedule"} for k in taints]}
+        node = item("Node", "n1", meta={"labels": LABELS | done}, spec=spec)
         zones = {"subnets": [{"zone": "a"}, {"zone": "b"}]}
         node_class = item("EC2NodeClass", "c", "karpenter.k8s.aws/v1", status=zones)
         file = tmp_path / "cluster.json"
@@ -157,14 +158,12 @@ def test_pool_that_is_not_ready_needs_its_node_class_repaired(screen):
     assert "1. Repair the NodeClass of NodePool web" in screen([pool, *workload(1)])
 
 
-def test_workload_gets_one_answer_if_one_fix_helps_all_its_pods(screen):
-    meta = {"labels": LABELS, "creationTimestamp": NOW}
-    claim = item("NodeClaim", "web-x", "karpenter.sh/v1", meta, status={"providerID": "j", **ROOM})
+def test_toleration_needs_no_second_step_if_the_autoscaler_then_adds_a_node(screen):
+    found = screen([node_pool(cpu=100, taints=["team"]), *workload(1)], taints=["team"])
 
-    found = screen([node_pool(cpu=8), *workload(3), claim], "why", "sts/web")
-
-    assert "has 3 Pending pods, such as web-1:" in found
-    assert "For the next reason" not in found
+    assert "Even with a toleration" not in found
+    assert "1. Tolerate the taint team:NoSchedule" in found
+    assert "Karpenter then adds" in found
 
 
 def test_one_refusal_changes_nothing(screen):

@@ -210,3 +210,27 @@ def test_cascade_of_preemptions_is_said_to_be_uncertain(why):
 
     assert found["waitingOutcome"]["cascades"]
     assert "Evicted pods preempt others in turn" in screen
+
+
+def test_workload_gets_one_answer_if_one_fix_helps_all_its_pods(why):
+    items = deployment("web", "3", "a", "", "")
+    for item, cpu in ((items[-3], "3"), (items[-1], "1")):
+        item["spec"]["containers"][0]["resources"] = {"requests": {"cpu": cpu, "memory": "9Gi"}}
+
+    screen, found = why([node("a"), *items], "deploy/web")
+
+    assert len(found["pods"]) == 1
+    assert f"has 2 Pending pods, such as {found['pods'][0]['name']}:" in screen
+    assert "For the next reason" not in screen
+
+
+def test_priority_that_helps_a_part_comes_after_the_nodes_that_help_all(tmp_path):
+    high = {"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "value": 9}
+    items = [node("a"), *deployment("cart", "3", "a"), *deployment("run", "3", "", "")]
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps([*items, high | {"metadata": {"name": "high"}}]))
+
+    answer = ask("preempt", "deploy/run", "--priority-class", "high", "-f", str(file), "--complete")
+
+    assert "1. Add 2 nodes like a" in flat(answer.out)
+    assert "Give Deployment run a higher priority" in flat(answer.out)

@@ -123,7 +123,8 @@ def test_budget_behind_a_missing_option_is_named():
 
     got = answer([pool("aa"), cache, deployment("web", "1", "n1"), NEVER], DRAIN)
 
-    assert "second obstacle: PodDisruptionBudget default/web never allows" in got.text
+    assert "would get stuck: PodDisruptionBudget default/web never allows" in got.text
+    assert "Before that, the command refuses to evict pods with emptyDir data." in got.text
     assert got.report["blockingBudgets"] == ["default/web"]
     assert " ".join(got.report["fixes"][0]["sentences"]).count("emptyDir data") == 1
 

@@ -13,9 +13,11 @@ from kschedx.api.words import agree, format_count, join_names
 from kschedx.autoscalers.cluster_autoscaler.empty_groups import why_unusable
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup
 from kschedx.autoscalers.cluster_autoscaler.packing import Packing
-from kschedx.autoscalers.cluster_autoscaler.templates import Template
+from kschedx.autoscalers.cluster_autoscaler.templates import Template, selected_keys
 from kschedx.autoscalers.rejection import first_cause, rejection
 from kschedx.autoscalers.scale_up import GroupAnswer, Obstacle
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.placement import RequiredNodeAffinity, is_zone_label, untolerated_taints
 from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Scheduler
@@ -36,7 +38,8 @@ class NextNodes:
             return self._without_template(group, pod)
         reasons = [self._rejection(template, pod) for template in templates]
         if all(reasons):
-            return GroupAnswer(group.name, f"a new node would not take the pod: {reasons[0]}")
+            why = f"a new node would not take the pod: {reasons[0]}"
+            return GroupAnswer(group.name, why, is_own=_is_meant_for(pod, templates[0].example))
         if group.skip_reason and not group.upcoming:
             return _skipped(group)
         if self._reports and group.status is None:
@@ -88,6 +91,16 @@ class NextNodes:
             state = "its first nodes are starting" if group.upcoming else state
         reason = f"{state}, so the labels, taints and size of a new one are not known"
         return GroupAnswer(group.name, reason, decided=False, remedy=remedy)
+
+
+def _is_meant_for(pod: Pod, node: NodeView) -> bool:
+    """Return whether the pod selects such a node in some zone, or selects none and tolerates it."""
+    selector = {k: v for k, v in pod.spec.node_selector.items() if not is_zone_label(k)}
+    if selector:
+        return selector.items() <= node.labels.items()
+    if any(not is_zone_label(key) for key in selected_keys(pod)):
+        return RequiredNodeAffinity.of(pod).matches(node)
+    return not untolerated_taints(node.node.spec.taints, pod.spec.tolerations)
 
 
 def _skipped(group: NodeGroup) -> GroupAnswer:

@@ -10,6 +10,7 @@ from typing import Final
 from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node
+from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import join_names, noun_and_names
 from kschedx.autoscalers.scale_up import Obstacle, ScaleUp
@@ -62,7 +63,9 @@ def with_events(forecast: ScaleUp | None, home: Home, waited: int | None) -> Sca
         for event in events_of(cluster.snapshot, pod, *_ADDING, *_FAILED, *_DECLINED)
         if event.reason not in _OF_KARPENTER or event.component in KARPENTER_COMPONENTS
     ]
-    if not events or cluster.snapshot.has_what_if_changes:
+    stored = (cluster.snapshot.as_read or cluster.snapshot).get(Pod, pod.key)
+    is_repaired = stored is not None and stored.spec.tolerations != pod.spec.tolerations
+    if not events or cluster.snapshot.has_what_if_changes or is_repaired:
         return _with_clock(forecast, cluster, waited or 0) if forecast else None
     report = _corrected(forecast, events, home, waited or 0)
     told = (event.source for event in events if _author(event) == report.autoscaler == KARPENTER)
@@ -107,7 +110,9 @@ def _corrected(
         says_more = bool(forecast.adds or forecast.trouble or forecast.retries)
     else:
         refuses = forecast.adds is False or bool(forecast.trouble)
-        says_more = refuses and (event.obstacle in (None, forecast.obstacle) or event.is_repeated)
+        # An event only says that a group is in backoff, and the autoscaler's status says why.
+        is_vague = event.is_repeated or bool(forecast.retries and latest.phrase(Meaning.BACKOFF))
+        says_more = refuses and (event.obstacle in (None, forecast.obstacle) or is_vague)
     if says_more:  # Karpenter keeps nominating a NodeClaim that never joins
         return replace(_with_clock(forecast, cluster, 0), remarks=(f"{author} {event.message}",))
     return ScaleUpReport(replace(forecast, node=None, trouble="", retries=retries), event)

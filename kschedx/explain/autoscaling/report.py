@@ -17,6 +17,7 @@ if TYPE_CHECKING:
 
 _HELD_BACK: Final[Mapping[Obstacle | None, str]] = {
     Obstacle.LIMIT: "is at its limit",
+    Obstacle.QUOTA: "exceeds a quota of the cloud",
     Obstacle.NOT_READY: "holds back an unready node group",
 }
 

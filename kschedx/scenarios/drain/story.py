@@ -75,12 +75,11 @@ class DrainTeller:
         """Return the options without which kubectl refuses the drain, such as --force."""
         return sorted({NEEDED_OPTION[b.why] for b in self._blocked if b.why in NEEDED_OPTION})
 
-    def next_obstacle(self) -> tuple[str, ...]:
-        """Return sentences on the budget that stops a drain which has the options that it needs."""
+    def next_obstacle(self) -> Story | None:
+        """Return the budget that stops a drain which has the options that it needs, if any does."""
         if not (self._blocked and self._blocked[0].budgets and self._run.outcome.finding):
-            return ()
-        told = blocked_story(self._simulated)
-        return f"Then there is a second obstacle: {told.cause}.", *told.sentences[:2]
+            return None
+        return blocked_story(self._simulated, certain=self._run.outcome is DrainOutcome.STUCK)
 
     def _pods(self, pods: Sequence[LivePod]) -> str:
         return story.name_pods(pods, self._world)

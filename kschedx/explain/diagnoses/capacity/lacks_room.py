@@ -1,7 +1,7 @@
 """The base class and the shared sentences of the diagnoses for nodes that lack a resource."""
 
 from collections.abc import Iterable, Iterator
-from itertools import islice
+from itertools import chain, islice
 from typing import Final
 
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
@@ -19,6 +19,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.units import Unit
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence
+from kschedx.explain.forecasts.outlook import default_outlook
 from kschedx.explain.rejections.funnel_rows import name_or_count, phrase
 from kschedx.explain.resources.requests import (
     PartKind,
@@ -220,6 +221,12 @@ def shortage_of(evidence: Evidence) -> Shortage:
     return evidence.shortage
 
 
+def _unsuitable_pool(evidence: Evidence) -> Iterator[str]:
+    """Yield why the pod's own NodePool adds no node. That matters more than the full nodes."""
+    if (scale_up := evidence.scale_up) is not None and scale_up.pool_advice:
+        yield f"{scale_up.headline}."
+
+
 class LacksRoom(Diagnosis):
     """Base class of the diagnoses for nodes that have too little of a resource."""
 
@@ -254,8 +261,15 @@ class LacksRoom(Diagnosis):
         if owner is not None and owner.paused:
             name = f"{owner.kind} {owner.name}"
             paused.append(f"{name} is paused, so it rolls out no change until resumed.")
-        sentences = self.sentences(shortage_of(evidence), evidence)
+        sentences = chain(
+            _unsuitable_pool(evidence), self.sentences(shortage_of(evidence), evidence)
+        )
         return [*islice(sentences, _MAX_SENTENCES - len(paused)), *paused]
+
+    def outlook(self, evidence: Evidence) -> Iterable[str]:
+        if any(_unsuitable_pool(evidence)):
+            return default_outlook(evidence, self.on_waiting(evidence), with_autoscaler=False)
+        return super().outlook(evidence)
 
     def short_resource(self, evidence: Evidence) -> tuple[str, str] | None:
         shortage = shortage_of(evidence)

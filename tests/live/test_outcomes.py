@@ -1,0 +1,21 @@
+"""After fix 1 of a generated incident, a real control plane ends as the fix's outcome says."""
+
+import pytest
+
+from tests.judges.outcomes.answers import first_promise
+from tests.judges.outcomes.compare import AGREES, Verdict, judge
+from tests.judges.outcomes.play import play_all
+
+SEED, NUMBERS = "fresh1", [5, 7, 8, 15]
+"""Deployments, StatefulSets and Jobs, with a rollback, a quota and a preemption under way."""
+
+
+@pytest.mark.usefixtures("kubectl")
+def test_first_fix_ends_as_its_outcome_says(binaries):
+    records = list(play_all(binaries, SEED, NUMBERS, planes=2))
+
+    assert [record.get("error") for record in records] == [None] * len(NUMBERS)
+    for record in records:
+        verdict = judge(first_promise(record["answer"]), record["end"])
+        assert verdict == Verdict(AGREES, [], []), (record["seed"], record["timeline"])
+        assert record["isSameFromSnapshot"], record["seed"]
