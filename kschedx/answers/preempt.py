@@ -234,6 +234,7 @@ def _higher_classes(lowest: RaisePriority, pod: Pod, replay: Replay) -> Iterator
 def _fixes(report: PreemptReport, edit: RaisePriority | None, pod: Pod, replay: Replay) -> Fixes:
     """Return what `why` would do, with the priority that the user has asked about near the top."""
     fixes = replay.explain(pod, with_fixes=True).explanation.fixes or Fixes()
+    fixes = replace(fixes, items=tuple(_with_reason_to_wait(f, pod, replay) for f in fixes.items))
     if edit is None or edit.class_name == pod.spec.priority_class_name:
         return fixes
     fix = _priority_fix(report, edit, pod, replay)
@@ -248,6 +249,15 @@ def _fixes(report: PreemptReport, edit: RaisePriority | None, pod: Pod, replay: 
     items = *before, fix, *(each for each in others if each not in before)
     avoid = tuple(each for each in fixes.avoid if edit.code not in each.codes)
     return replace(fixes, items=items, avoid=avoid)
+
+
+def _with_reason_to_wait(fix: Fix, pod: Pod, replay: Replay) -> Fix:
+    """Say what an autoscaler does, which only the outlook of `why` has."""
+    outcome = fix.outcome if fix.approach is Approach.WAIT else None
+    if outcome is None or not outcome.added_nodes or outcome.victims:
+        return fix
+    words = Wording(pod, replay.cluster, pod.namespace)
+    return replace(fix, told=(*fix.sentences, *promise(outcome, words, Action.WAIT)))
 
 
 def _priority_fix(report: PreemptReport, edit: RaisePriority, pod: Pod, replay: Replay) -> Fix:

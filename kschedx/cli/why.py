@@ -186,7 +186,9 @@ def _check_options(
         problem = "--node cannot be used with --nodes"
     elif node is not None and target is None:
         problem = "--node needs a pod or workload"
-    elif fix is not None and (target is None or node is not None):
-        problem = "--fix needs a pod or workload, and cannot be used with --node"
+    elif fix is not None and node is not None:
+        problem = "--fix cannot be used with --node"
+    elif fix is not None and target is None:
+        problem = "--fix needs the name of a pod or workload, such as deploy/web"
     if problem is not None:
         raise UsageError("options-contradict", problem, hint="see kschedx why --help")

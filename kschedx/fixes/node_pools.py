@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.work import Allowance, SearchKind
@@ -25,7 +26,7 @@ def node_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler) -> F
     found = []
     with Allowance(SearchKind.NODE_POOL_CHANGES) as allowance:
         for shortfall in autoscaler.shortfalls(pod):
-            if edits := tuple(_edits(shortfall)):
+            if edits := tuple(_edits(shortfall, cluster)):
                 fix = Fix(edits, approach=Approach.ADD_CAPACITY, targeted=True)
                 found.append(replace(fix, steps=steps(edits, pod, cluster)))
     return Fixes(tuple(sorted(found, key=lambda fix: len(fix.edits))), limit_hit=allowance.ran_out)
@@ -33,13 +34,14 @@ def node_pool_fixes(pod: Pod, cluster: ClusterView, autoscaler: Autoscaler) -> F
 
 def with_later_edits(edits: Edits, later: Edits) -> Edits:
     """Return both sets of edits, in which a limit that is raised twice is raised once."""
-    limits: dict[str, dict[str, str]] = {}
+    raised: dict[str, RaiseNodePoolLimit] = {}
     for edit in (*edits, *later):
         if isinstance(edit, RaiseNodePoolLimit):
-            limits.setdefault(edit.node_pool, {}).update(edit.limits)
+            first = raised.get(edit.node_pool, edit)
+            limits = dict((*first.limits, *edit.limits))
+            raised[edit.node_pool] = replace(first, limits=tuple(sorted(limits.items())))
     others = (edit for edit in (*edits, *later) if not isinstance(edit, RaiseNodePoolLimit))
-    raised = (RaiseNodePoolLimit(name, tuple(sorted(new.items()))) for name, new in limits.items())
-    return *others, *raised
+    return *others, *raised.values()
 
 
 def is_up_to(autoscaler: Autoscaler, edit: Edit, cluster: ClusterView) -> bool:
@@ -48,9 +50,10 @@ def is_up_to(autoscaler: Autoscaler, edit: Edit, cluster: ClusterView) -> bool:
     return like is not None and autoscaler.manages(like.node)
 
 
-def _edits(shortfall: NodePoolShortfall) -> Iterator[NodePoolEdit]:
+def _edits(shortfall: NodePoolShortfall, cluster: ClusterView) -> Iterator[NodePoolEdit]:
     for more in shortfall.requirements:
         kind = AllowCapacityType if more.label == CAPACITY_TYPE else AllowValues
         yield kind(shortfall.node_pool, more)
     if shortfall.limits:
-        yield RaiseNodePoolLimit(shortfall.node_pool, shortfall.limits)
+        now = cluster.snapshot.all(NodePool)[shortfall.node_pool].spec.limits
+        yield RaiseNodePoolLimit(shortfall.node_pool, shortfall.limits, tuple(now.items()))

@@ -234,21 +234,22 @@ class _PodProblem(FixProblem[Trial]):
             return fix if len(set(fix.codes)) == 1 else None  # a mix is not worth a warning
         if DeletePods.code in fix.codes:
             return None  # the search for moves does that with care
-        if forced:
-            note = "That is less than half of its request, so it may run slowly or fail."
-            fix = replace(fix, notes=(note,))
         tested = self._tested(fix)
         if not tested.complete and (strategy := self._strategy_for(fix.edits)):
             leaner = self._tested(replace(fix, edits=(*fix.edits, strategy)))
             tested = leaner if leaner.complete else tested
+        if any(map(self._is_forced_cut, tested.edits)):
+            note = "That is less than half of its request, so it may run slowly or fail."
+            tested = replace(tested, notes=(note,))
         return self._judged(tested)
 
     def _tested(self, fix: Fix) -> Fix:
         """Return the fix with as many new nodes as all waiting pods need, and with its outcome."""
         if AddNode.code in fix.codes:
             fix = self._for_all_waiting(fix)
-        outcomes, too_large = self.hints.outcomes, bool(self.hints.never_met)
-        return outcomes.with_least_amounts(fix, self.pod, may_grow=too_large) if outcomes else fix
+        outcomes = self.hints.outcomes
+        may_grow = bool(self.hints.never_met) or ReduceReplicas.code in fix.codes
+        return outcomes.with_least_amounts(fix, self.pod, may_grow=may_grow) if outcomes else fix
 
     def _judged(self, fix: Fix) -> Fix | None:
         """Return a simulated fix with the harm in its outcome; None if it gets no pod further."""

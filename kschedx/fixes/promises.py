@@ -59,8 +59,9 @@ def promise(outcome: Outcome, words: Wording, action: Action, where: str = "") -
     elif action is Action.PREEMPT:
         yield from _preempting(outcome, words)
     else:
-        hoped = outcome.best if _may_fail(outcome) else outcome
-        yield from with_dip(_effect(hoped, words, action, where), Dip.of(outcome, words))
+        effect = _effect(outcome.best if _may_fail(outcome) else outcome, words, action, where)
+        effect = f"at best, {effect}" if effect and _may_fail(outcome) else effect
+        yield from with_dip(effect, Dip.of(outcome, words))
         yield from _rest(outcome, words)
         yield from _room_for_others(outcome) if outcome.replaces_pods else ()
     yield from _evictions(outcome, words, action)
@@ -84,6 +85,8 @@ def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str
     growth, stop = _growth(outcome, "then adds"), outcome.stop
     start = action.value if action is Action.NEW_ROLLOUT else ""
     then = "" if growth else " then"
+    has_victims = words.baseline is not None and words.baseline.victims
+    spares = " without an eviction" if has_victims and not outcome.victims else ""
     rolls = outcome.replaces_pods or action is Action.ROLLBACK
     if rolls and not (stop and outcome.reaches_goal and outcome.waiting):
         end = "completes"
@@ -106,11 +109,11 @@ def _effect(outcome: Outcome, words: Wording, action: Action, where: str) -> str
         every = _all(max(outcome.placed, 1) + others)
         clause = f"{every} waiting pods{then} fit, including {more}"
     elif outcome.waiting > 1:
-        clause = f"{_all(outcome.waiting)} waiting pods{then} fit"
+        clause = f"{_all(outcome.waiting)} waiting pods{then} fit{spares}"
     elif not outcome.nodes:
         clause = "no pod then waits"
-    elif words.baseline is not None and words.baseline.victims and not outcome.victims:
-        clause = f"the pod{then} fits without an eviction"
+    elif spares:
+        clause = f"the pod{then} fits{spares}"
     else:
         clause = f"the pod then fits {where}" if where and not growth else ""
         clause = "the pod then fits" if clause and start else clause
@@ -190,6 +193,7 @@ def _waiting(outcome: Outcome, words: Wording) -> Iterator[str]:
         pods = f" for {_all(outcome.waiting)} waiting pods" if outcome.waiting > 1 else ""
         is_due = words.pod.metadata.uid and not words.pod.status.nominated_node_name
         yield f"Preemption can solve this{pods}{', and has not started yet' if is_due else ''}."
+        yield from map(as_sentence, filter(None, [_growth(outcome, "also adds")]))
     else:
         pods = f" {_all(outcome.waiting)} waiting pods" if outcome.waiting > 1 else ""
         yield f"Waiting should help{pods}{f': {growth}' if growth else ''}."
@@ -261,7 +265,7 @@ def _drain(outcome: Outcome, end: DrainEnd, words: Wording) -> Iterator[str]:
     without = baseline.drain or end
     time = "" if end.seconds is None else f" in {format_duration(end.seconds)}"
     hope = "".join(f", if {assumption}" for assumption in outcome.assumptions)
-    completes = f"the {'drain' if end.cordoned else 'upgrade'} completes{time}{hope}"
+    completes = f"the {'drain' if without.cordoned else 'upgrade'} completes{time}{hope}"
     yield f"Then {'every evicted pod fits' if without.completes else completes}."
     yield from _room_for_others(outcome)
     known = set(_drain_harm(without, {}, words))

@@ -33,7 +33,7 @@ from kschedx.fixes.edits.resources import LowerRequest
 from kschedx.fixes.edits.workloads import RaiseQuota, SetStrategy
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import harm
-from kschedx.fixes.node_pools import is_up_to
+from kschedx.fixes.node_pools import is_up_to, node_pool_fixes
 from kschedx.fixes.order import in_order
 from kschedx.fixes.placing import work_to_place
 from kschedx.fixes.pods import Hints, fixes_for_pod
@@ -281,6 +281,9 @@ class RefusalProblem(FixProblem[_Trial]):
         hints = Hints(found.edits, allows, never_met=evidence.never_met)
         scheduler = self._plane.scheduler_for(self._pod)
         fixes = fixes_for_pod(evidence.attempt, evidence.cluster, scheduler, hints=hints).items
+        if scaling := self._plane.autoscaling:
+            cluster = evidence.cluster
+            fixes = (*node_pool_fixes(evidence.pod, cluster, scaling.of(cluster)).items[:1], *fixes)
         for fix in fixes[:_MAX_SECOND_STEPS]:
             both = fitted((*edits, *fix.edits), self._reaches_goal, outcome.wanted)
             if both and both[0].code == edits[0].code:  # else another fix does it alone

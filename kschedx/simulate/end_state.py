@@ -3,6 +3,9 @@
 from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 
+from kschedx.api.core import ConfigMap
+from kschedx.api.karpenter import NodePool
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, cached_property, replace
@@ -218,7 +221,7 @@ class EndState(Record, dict=True):
             if event.workload is not None and event.workload in losers:
                 return True
             victims = filter(None, map(self.before.store.pods.get, event.facts["victims"]))
-            losers.update(map(self.before.store.workload_of, victims))
+            losers.update(self.before.store.workload_of(live) for live in victims if live.node)
         return False
 
     @cached_property
@@ -245,7 +248,7 @@ class EndState(Record, dict=True):
 
     def _evicted_instead(self) -> tuple[ObjectName, ...]:
         keys = {key for event in self._preemptions for key in event.facts["equals"]}
-        pods = filter(None, map(self.before.store.pods.get, keys))
+        pods = [live for live in map(self.before.store.pods.get, keys) if live and live.node]
         groups, taken = (_by_workload(each, self.before) for each in (pods, self._victims))
         return tuple(sorted(groups[owner].workload for owner in groups.keys() - taken.keys()))
 
@@ -267,17 +270,31 @@ class EndState(Record, dict=True):
                 down.subtract(self.world.initial.budgets.of(event.pod.pod))
         return tuple(sorted(broken))
 
-    def _added_nodes(self) -> Iterator[PoolGrowth]:
-        owners = {live.owner for live in self._victims} - {None}
+    @cached_property
+    def _new_nodes(self) -> dict[str, Node]:
+        """The autoscalers' nodes for these pods and their victims, by name.
+
+        A changed pool grows for all who wait for it, so all its new nodes count.
+        """
+        world, owners = self.world, {live.owner for live in self._victims} - {None}
         bound = (event for event in self._events if event.code == "bound")
         used = {e.node for e in bound if self._owns(e) or e.pod.owner in owners}
-        nodes = filter(None, map(self.world.scaled_up.get, used))
-        counts = Counter((pool_label(node), autoscaler_of_node(node)) for node in nodes)
+        is_changed = any(
+            self.before.snapshot.all(kind) != world.initial.snapshot.all(kind)
+            for kind in (NodePool, ConfigMap)
+        )
+        pools = {
+            pool_label(n) for name, n in world.scaled_up.items() if is_changed and name in used
+        }
+        return {k: n for k, n in world.scaled_up.items() if k in used or pool_label(n) in pools}
+
+    def _added_nodes(self) -> Iterator[PoolGrowth]:
+        counts = Counter((pool_label(n), autoscaler_of_node(n)) for n in self._new_nodes.values())
         return (PoolGrowth(pool, count, name) for (pool, name), count in sorted(counts.items()))
 
     def _others_placed(self) -> Iterator[str]:
         old, new = self.before.cluster, self.world.initial.cluster
-        own = {live.node for live in self._pods}
+        own = {*(live.node for live in self._pods), *self._new_nodes}
         for event in self._events:
             if event.code == "bound" and event.pod.key in old.waiting and not self._owns(event):
                 was, now = old.nodes.get(event.node), new.nodes.get(event.node)

@@ -203,3 +203,16 @@ def test_limit_of_another_pool_is_not_spoken_of(screen):
     assert "Karpenter adds no node to NodePool web: the pod requires" in found
     assert "zoo" not in found
     assert "limit" not in found.partition("What to do")[0]
+
+
+def test_quota_and_limit_are_raised_together(screen):
+    counts = {"hard": {"pods": "1"}, "used": {"pods": "1"}}
+    quota = item("ResourceQuota", "team", meta={"namespace": "default"}, spec=counts, status=counts)
+    stateful_set, running = workload(0)
+    stateful_set["spec"]["replicas"] = 3
+
+    found = screen([node_pool(), quota, stateful_set, running], "why", "sts/web")
+
+    assert (
+        "to 3 in ResourceQuota team. Also raise limits.cpu of NodePool web from 4 to 12." in found
+    )

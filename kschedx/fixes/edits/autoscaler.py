@@ -1,11 +1,13 @@
 """Edits that let the autoscaler add a node."""
 
-from typing import ClassVar, Final
+from typing import ClassVar, Final, Self
 
 from kschedx.api.json_patch import Operation, json_patch
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
+from kschedx.api.quantity import Quantity, amount, exact
 from kschedx.api.record import replace
+from kschedx.api.round_amounts import round_amounts
 from kschedx.api.words import join_names
 from kschedx.autoscalers.shortfalls import MoreValues
 from kschedx.cluster.references import ObjectIdentity
@@ -61,6 +63,15 @@ class RaiseNodePoolLimit(NodePoolEdit):
     code: ClassVar[str] = "raise-node-pool-limit"
     limits: tuple[tuple[str, str], ...]
     """The new limits, as (resource, quantity)."""
+    before: tuple[tuple[str, Quantity], ...] = ()
+    """The present limits."""
+
+    def milder(self) -> list[Self]:
+        (name, value), *others = self.limits
+        if others or name not in (old := dict(self.before)):
+            return []
+        amounts = round_amounts(name, amount(name, old[name]), amount(name, value))
+        return [replace(self, limits=((name, exact(name, each)),)) for each in amounts]
 
     @property
     def change(self) -> str:
