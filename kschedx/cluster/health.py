@@ -195,7 +195,8 @@ def missing_machines(cluster: ClusterView) -> Iterator[tuple[str, Statement]]:
     for group in status.node_groups if item and status else ():
         counts = group.health.node_counts
         is_growing = group.scale_up.status == "InProgress"  # its new instances are still starting
-        if item and (count := counts.long_unregistered + counts.unregistered * (not is_growing)):
+        count = counts.long_unregistered + (0 if is_growing else counts.unregistered)
+        if item and count:
             instances = f"{format_count(count, 'instance')} of node group {group.name}"
             text = f"Cluster Autoscaler counts {instances} that {agree(count, 'has', 'have')}"
             yield "", Statement(f"{text} not registered.", Origin.of(item, "data.status"))

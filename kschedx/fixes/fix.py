@@ -11,7 +11,6 @@ from kschedx.api.published import Hidden, NodeNames, published
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, as_sentence, join_names
 from kschedx.api.workloads.job import CronJob
-from kschedx.api.workloads.leaderworkerset import LeaderWorkerSet
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.operators import find_object
@@ -365,7 +364,7 @@ def pods_to_recreate(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> t
     real = cluster.snapshot.get(Pod, pod.key)
     if pod.key not in cluster.waiting and not (real is not None and real.pending):
         return ()
-    if isinstance(workload, LeaderWorkerSet):  # its controller goes on to the other groups
+    if workload.group_size > 1:  # its controller goes on to the other groups
         return (pod.key,)
     others = (each.key for each in pods_of(cluster.snapshot, workload))
     return tuple(sorted({pod.key, *filter(cluster.waiting.__contains__, others)}))

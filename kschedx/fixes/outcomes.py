@@ -6,7 +6,6 @@ from typing import Any, cast
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.work import Allowance, SearchKind
-from kschedx.api.workloads.job import Job
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.amounts import least
@@ -74,10 +73,11 @@ class Outcomes:
         if outcome and outcome.stop and not (outcome.reaches_goal or outcome.not_checked):
             edits = tuple(edit.for_more(outcome.wanted - outcome.ready or 1) for edit in edits)
         goal = self.of(edits, pod)
+        if goal is None or not goal.reaches_goal:
+            return self.tested(fix, pod)
         # Nodes beside another edit may be needless, if an autoscaler then adds them.
         has_nodes = any(isinstance(edit, AddNode) for edit in edits[1:])
-        has_choice = has_nodes or any(edit.milder() for edit in edits)
-        if goal is None or not goal.reaches_goal or not has_choice:
+        if not (has_nodes or any(edit.milder() for edit in edits)):
             return self.tested(fix, pod)
         if goal.is_matched_by(self.of((), pod)):  # waiting would do, so any amount seems enough
             return self.tested(fix, pod)
@@ -102,7 +102,7 @@ class Outcomes:
             # No controller makes the changed pods, so the user recreates them.
             pods = (live.pod for live in pods_under(course.owner, course.before.store))
             job = course.before.store.workloads.get(course.owner)
-            if isinstance(job, Job):
+            if job is not None and job.runs_to_completion:
                 cluster = cluster.with_objects([apply_to_workload(edits, cast("Any", job))])
             else:  # only a Job's running pods go with it
                 pods = (each for each in pods if each.key == pod.key or not each.spec.node_name)

@@ -66,7 +66,8 @@ class Course(Record):
         simulation, first = self._run(self.control_plane.without_ties, choices)
         if simulation.world.scale_up_varies:  # new nodes wake all pods at once, the oldest first
             simulation, first = self._run(self.control_plane.without_ties, Choices(), by_age=True)
-        others = list(self._other_outcomes(first, simulation.world))
+        is_cut = simulation.world.count_unsimulated_pods(self.owner)  # no order would tell more
+        others = [] if is_cut else list(self._other_outcomes(first, simulation.world))
         outcome = Outcome.worst_of([first, *others])
         if then_restart and self.item and outcome.stop is None and outcome.reaches_goal:
             return replace(outcome, next_rollout=next_rollout(simulation, self.item))

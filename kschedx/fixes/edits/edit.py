@@ -480,7 +480,8 @@ class PodEdit(Edit):
             return Step(self.code, self.message, target)
         item = recreatable(target, pod, snapshot)
         # The priority is computed from the class, and is in no manifest.
-        job = snapshot.get(Job, f"{pod.namespace}/{target.name}") if target.kind == "Job" else None
+        job = snapshot.get(Job, f"{pod.namespace}/{target.name}")
+        job = job if job and job.metadata.uid == target.uid else None
         written = Pod(spec=written_spec(item or job or pod)).with_spec(priority=None)
         patch = json_patch(written.spec, self.apply_to_pod(written).spec, path)
         patch = patch or self.unread_patch(item and snapshot.original(item), path)
