@@ -179,10 +179,13 @@ def _has_just_crashed(
     return status.restart_count > 1 if age is None else age <= _CRASH_SECONDS
 
 
-def missing_machines(cluster: ClusterView) -> Iterator[tuple[str, Statement]]:
+def missing_machines(
+    cluster: ClusterView, *, starting: bool = False
+) -> Iterator[tuple[str, Statement]]:
     """Yield each machine that is reported to run without a Node: its name, and the report.
 
-    The name is empty for the instances that Cluster Autoscaler only counts.
+    The name is empty for the instances that Cluster Autoscaler only counts. Those of a scale-up in
+    progress count only with `starting`.
     """
     snapshot = cluster.snapshot
     for lease in snapshot.all(Lease).values():
@@ -194,7 +197,7 @@ def missing_machines(cluster: ClusterView) -> Iterator[tuple[str, Statement]]:
     status = read_status(item.data) if item else None
     for group in status.node_groups if item and status else ():
         counts = group.health.node_counts
-        is_growing = group.scale_up.status == "InProgress"  # its new instances are still starting
+        is_growing = group.scale_up.status == "InProgress" and not starting
         count = counts.long_unregistered + (0 if is_growing else counts.unregistered)
         if item and count:
             instances = f"{format_count(count, 'instance')} of node group {group.name}"

@@ -16,6 +16,7 @@ from kschedx.api.words import join_names, noun_and_names
 from kschedx.autoscalers.scale_up import Obstacle, ScaleUp
 from kschedx.cluster.clock import age_of, format_age, format_duration
 from kschedx.cluster.events import Reported, events_of, later_group_failures
+from kschedx.cluster.health import missing_machines
 from kschedx.cluster.home import Home
 from kschedx.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS
 from kschedx.cluster.views import ClusterView
@@ -30,6 +31,8 @@ from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, KARPENTER
 from kschedx.explain.autoscaling.own_parts import MISMATCHES, of_node_groups, of_node_pools
 from kschedx.explain.autoscaling.report import ScaleUpEvent, ScaleUpReport
 
+_JOIN_SECONDS: Final = 600
+"""An instance that has not registered after this time is unlikely to do so."""
 _ADDING: Final = ("TriggeredScaleUp", NOMINATED)
 _FAILED: Final = (
     "FailedScaleUp",
@@ -173,7 +176,11 @@ def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUp
     if node is None or not forecast.adds:
         return ScaleUpReport(forecast)
     if node.starting and not node.source:  # Cluster Autoscaler itself gives up on a late node
-        return ScaleUpReport(forecast)
+        lacking = (not name for name, _ in missing_machines(cluster, starting=True))
+        if waited <= _JOIN_SECONDS or not any(lacking):
+            return ScaleUpReport(forecast)
+        trouble = f"none has joined in {format_age(waited)}"
+        return ScaleUpReport(replace(forecast, trouble=trouble), overdue=True)
     waited -= node.delay_seconds
     kinds = (NodeClaim, Node) if node.starting else (NodePool,)
     start = next(filter(None, (snapshot.get(kind, node.source) for kind in kinds)), None)

@@ -132,7 +132,7 @@ def missing_machine(evidence: Evidence) -> Iterator[Lead]:
     is_overdue = evidence.scale_up is not None and evidence.scale_up.overdue
     is_lost = not cluster.nodes and "no nodes available" in quoted_reason(evidence.pod)
     is_lost |= evidence.situation is Situation.NO_NODES
-    for name, report in missing_machines(cluster) if is_overdue or is_lost else ():
+    for name, report in missing_machines(cluster, starting=True) if is_overdue or is_lost else ():
         if name and is_lost:
             action = f"Restart the kubelet of {name}, as it registers its Node only when it starts"
             found = lead("node-unregistered", f"Node {name}", f"{name} has a Lease but no Node")
