@@ -364,8 +364,8 @@ def pods_to_recreate(edits: Sequence[Edit], pod: Pod, cluster: ClusterView) -> t
     real = cluster.snapshot.get(Pod, pod.key)
     if pod.key not in cluster.waiting and not (real is not None and real.pending):
         return ()
-    if workload.group_size > 1:  # its controller goes on to the other groups
-        return (pod.key,)
+    if workload.has_ordinals and not workload.numbers_pods_in_sequence:
+        return (pod.key,)  # a LeaderWorkerSet goes on to its other groups by itself
     others = (each.key for each in pods_of(cluster.snapshot, workload))
     return tuple(sorted({pod.key, *filter(cluster.waiting.__contains__, others)}))
 
