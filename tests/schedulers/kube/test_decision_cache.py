@@ -229,7 +229,7 @@ def test_cached_decisions_equal_fresh_ones_while_many_pods_wait_for_victims(tmp_
     write_list(path := tmp_path / "cluster.json", every_node.evicting(nodes=16))
 
     assert run(["why", "agent-0", "-f", str(path), "--complete"]) == 0
-    assert nominated >= {"agent", "web"}
+    assert nominated == {"agent", "api", "search", "shop", "web"}
 
 
 def test_pods_for_a_spread_are_counted_again_only_if_their_namespace_changes(monkeypatch):
