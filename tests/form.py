@@ -62,13 +62,10 @@ def unready_fixes(text: str) -> list[str]:
 
 
 def _is_ready(fix: ShownFix) -> bool:
-    check, has_diff = (
-        fix.rows.get("Check", ""),
-        re.search(r": .*?[+-] ", fix.rows.get("In git", "")),
-    )
+    check = fix.rows.get("Check", "")
     explains = "look for" in check or check.startswith("kschedx ") or "> more.json" in check
     explains = explains and not _PRINTS_KNOWN_FIELD.search(check)
-    return bool(fix.commands or has_diff or explains or re.match("(Or w|W)ait", fix.action))
+    return bool(fix.commands or fix.has_diff or explains or re.match("(Or w|W)ait", fix.action))
 
 
 def _faults(text: str, has_headline: bool) -> Iterator[str]:

@@ -25,6 +25,10 @@ class ShownFix(NamedTuple):
     in_order: Sequence[tuple[str, list[str]]] = ()
     """The label and the lines of each row, from top to bottom."""
 
+    @property
+    def has_diff(self) -> bool:
+        return bool(re.search(r": .*?[+-] ", self.rows.get("In git", "")))
+
 
 class Screen(NamedTuple):
     verdict: str

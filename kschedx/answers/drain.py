@@ -5,7 +5,6 @@ Events can happen in different orders, so several orders are simulated.
 
 from collections.abc import Iterator, Sequence
 from itertools import islice
-from typing import Final
 
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
@@ -24,13 +23,19 @@ from kschedx.cluster.pools import pools_of
 from kschedx.cluster.rows import Label, Row, within_card
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.drains import not_cordoned
-from kschedx.fixes.fix import Fix, Fixes
+from kschedx.fixes.fix import Fixes
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.scenarios.drain.blocked_pods import blocked_summary
 from kschedx.scenarios.drain.damage import end_state_beyond_blockers
 from kschedx.scenarios.drain.description import describe
-from kschedx.scenarios.drain.fixes import MAX_FIXES, drain_fixes, with_force, with_last_resort
+from kschedx.scenarios.drain.fixes import (
+    MAX_FIXES,
+    MAX_NODES_OF_SMALL_DRAIN,
+    drain_fixes,
+    with_force,
+    with_last_resort,
+)
 from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
 from kschedx.scenarios.drain.lost_pods import lost_pod_fixes, refusal_fixes
 from kschedx.scenarios.drain.maintenance import (
@@ -55,12 +60,6 @@ from kschedx.scenarios.summary import assumption_row
 from kschedx.simulate.orders import MAX_RUNS, explore, share_for
 from kschedx.simulate.outcome import DrainEndState
 from kschedx.snapshot.snapshot import Snapshot
-
-_MAX_NODES_FOR_ORDER_SEARCH: Final = 10
-"""Maximum size of a drain, in nodes, for simulating both the best and the worst case.
-
-The two cases differ in the order of events. For a larger drain, only the worst case is simulated.
-"""
 
 
 class DrainPlan(Record):
@@ -97,7 +96,7 @@ def simulate_drain(
         plan.replacement,
         plan.timing,
     )
-    order = "worst" if len(nodes) > _MAX_NODES_FOR_ORDER_SEARCH else "both"
+    order = "worst" if len(nodes) > MAX_NODES_OF_SMALL_DRAIN else "both"
     explored = explore(
         lambda choices: maintenance.simulate(choices, on_progress),
         order,
@@ -124,6 +123,7 @@ def simulate_drain(
     report = DrainReport(
         cause=summary.cause,
         symptom=summary.symptom,
+        outage=summary.outage,
         harmed=summarizer.harmed,
         place=summary.place,
         has_begun=not not_cordoned(decisive, maintenance.cluster),
@@ -159,8 +159,7 @@ def _with_fixes(report: DrainReport, blockers: Blockers, anyway: DrainEndState) 
     refused = {owner: None for key in blockers.pods for owner in stuck.refusals(key)}
     first = blockers.with_options if blockers.has_budget_behind_options else stuck
     fixes = with_first_step(first, found.items or manual_fixes(stuck, report.worst))
-    placed = _with_room_first(blockers, found, anyway)
-    fixes = (*refusal_fixes(stuck, refused), *placed, *fixes)[:MAX_FIXES]
+    fixes = (*refusal_fixes(stuck, refused), *fixes)[:MAX_FIXES]
     found = with_last_resort(stuck, blocking, anyway, Fixes(fixes, found.avoid))
     options_suffice = any(len(fix.edits) == 1 for fix in found.avoid)
     needed = sorted(
@@ -171,15 +170,6 @@ def _with_fixes(report: DrainReport, blockers: Blockers, anyway: DrainEndState) 
         return replace(report, outlook=f"{report.outlook} {hint}", avoid=found.avoid)
     check = found.or_check(last_check(blockers.with_options)).check
     return replace(report, fixes=found.items, avoid=found.avoid, searched=True, check=check)
-
-
-def _with_room_first(blockers: Blockers, found: Fixes, anyway: DrainEndState) -> tuple[Fix, ...]:
-    """Return the fixes that the drain would get if it had its options, each with these options."""
-    further = blockers.with_options
-    is_small = len(further.maintenance.nodes) <= _MAX_NODES_FOR_ORDER_SEARCH
-    if further is blockers.stuck or not (found.items and further.succeeds and is_small):
-        return ()
-    return lost_pod_fixes(further, describe(further), found.items[0], anyway)[: MAX_FIXES - 1]
 
 
 def _doubts(seen: DecidingRuns) -> Iterator[Row]:

@@ -45,7 +45,7 @@ from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.fixes import (
     rollout_fixes,
 )
-from kschedx.scenarios.rollout.harm_fixes import fixes_for_harm
+from kschedx.scenarios.rollout.harm_fixes import fixes_for_harm, with_fix_for_outage
 from kschedx.scenarios.rollout.new_pods import (
     extra_pods,
     search_blocking_pod,
@@ -183,6 +183,7 @@ def simulate_upgrade(
     report = RolloutReport(
         cause=summary.cause,
         symptom=summary.symptom,
+        outage=summary.outage,
         rows=within_card(rows, keep=[Label.PREEMPTION]),
         outlook=summary.outlook,
         harmed=worst.end_state.lasting_losses,
@@ -267,7 +268,7 @@ def _with_fixes(report: RolloutReport, stuck: StuckRollout, pods: Sequence[Pod])
     """Add the fixes to the report of a stuck rollout. `pods` are the workload's before it."""
     from kschedx.scenarios.refused import refused_rollout_fixes  # loads all diagnoses
 
-    fixes = refused_rollout_fixes(stuck) or rollout_fixes(stuck)
+    fixes = refused_rollout_fixes(stuck) or with_fix_for_outage(rollout_fixes(stuck), stuck)
     if report.under_way and report.worst.undo is not None:
         fixes = with_rollback(fixes, stuck)
     lacks_node = not all(live.node for live in stuck.worst.not_ready)

@@ -81,8 +81,15 @@ def service_pods(key: str, snapshot: Snapshot) -> list[Pod]:
     service = snapshot.get(Service, key)
     if service is None or not service.spec.selector:
         return []
-    pods, selected = pods_in_namespace(snapshot, service.namespace), service.spec.selector.items()
-    return [pod for pod in pods if selected <= pod.labels.items() and not pod.terminal]
+    pods = pods_in_namespace(snapshot, service.namespace)
+    return [pod for pod in pods if selects(service, pod) and not pod.terminal]
+
+
+def selects(service: Service, pod: Pod) -> bool:
+    """Return whether a Service with a selector sends its requests to the pod."""
+    return (
+        service.spec.selector.items() <= pod.labels.items() and pod.namespace == service.namespace
+    )
 
 
 def has_endpoint(key: str, snapshot: Snapshot) -> bool:
@@ -90,11 +97,15 @@ def has_endpoint(key: str, snapshot: Snapshot) -> bool:
     return any(pod.ready and not pod.terminating for pod in service_pods(key, snapshot))
 
 
+def required_webhooks(snapshot: Snapshot) -> list[Webhook]:
+    """Return the webhooks without whose answer the pods that they select are refused."""
+    return [each for _, each in _webhooks_in(snapshot) if each.sees_new_pods and each.fails_closed]
+
+
 def webhooks_without_endpoint(snapshot: Snapshot) -> list[Webhook]:
     """Return the webhooks that no new pod gets past, as none of their own pods is Ready."""
     return [
         webhook
-        for _, webhook in _webhooks_in(snapshot)
-        if webhook.sees_new_pods and webhook.fails_closed
+        for webhook in required_webhooks(snapshot)
         if service_pods(webhook.service, snapshot) and not has_endpoint(webhook.service, snapshot)
     ]

@@ -1,4 +1,4 @@
-"""The command lines that give a cloud's node pool more nodes, and where their names come from.
+"""The command lines that change a cloud's node pools and add-ons, and where their names come from.
 
 Compared with the sources of gcloud 588, azure-cli 2.91 and botocore 1.45.
 """
@@ -57,6 +57,23 @@ _AWS_PLACE: Final = "--region {region} --profile {profile}"
 _EKS_GROUP: Final = f"{_AWS_PLACE} --cluster-name {{cluster_name}} --nodegroup-name {{pool}}"
 _COMPUTE: Final = "--service compute.googleapis.com --project {project}"
 _GKE_PLACE: Final = "--location {location} --project {project}"
+_ROLES: Final = "aws iam list-roles --profile {profile} --query Roles[].Arn"
+_SUBNETS: Final = (
+    f"aws eks describe-cluster {_AWS_PLACE} --name {{cluster_name}} "
+    "--query cluster.resourcesVpcConfig.subnetIds"
+)
+_EKS_ADD_ON: Final = (
+    f"aws eks create-addon {_AWS_PLACE} --cluster-name {{cluster_name}} "
+    "--service-account-role-arn {driver_role_arn} --addon-name"
+)
+_GKE_ADD_ON: Final = (
+    f"gcloud container clusters update {{cluster_name}} {_GKE_PLACE} --update-addons"
+)
+_AKS_ADD_ON: Final = (
+    "az aks update --subscription {subscription} --resource-group {resource_group} "
+    "--name {cluster_name}"
+)
+NEW_POOL: Final = "NEW_POOL"
 
 AWS: Final = Cloud(
     "AWS",
@@ -97,6 +114,13 @@ AWS: Final = Cloud(
             ("machine_type",),
             f"aws ec2 describe-instance-types {_AWS_PLACE} --output text "
             "--query InstanceTypes[].[InstanceType,VCpuInfo.DefaultVCpus,MemoryInfo.SizeInMiB]",
+        ),
+        Lookup(("private_subnet_id",), _SUBNETS),
+        Lookup(("pod_role_arn",), _ROLES, "the pod execution role of Fargate"),
+        Lookup(
+            ("driver_role_arn",),
+            _ROLES,
+            "a role with the driver's policy. Create one if there is none",
         ),
     ),
     more_quota=f"aws service-quotas request-service-quota-increase --service-code ec2 {_AWS_PLACE} "
@@ -228,16 +252,28 @@ EKS: Final = PoolKind(
 FIRST_GROUP_LOOKUPS: Final = (
     Lookup(
         ("node_role_arn",),
-        "aws iam list-roles --profile {profile} --query Roles[].Arn",
+        _ROLES,
         "a role for EC2 nodes, not that of Fargate. Create one if there is none",
     ),
-    Lookup(
-        ("subnet_id",),
-        f"aws eks describe-cluster {_AWS_PLACE} --name {{cluster_name}} "
-        "--query cluster.resourcesVpcConfig.subnetIds",
-    ),
+    Lookup(("subnet_id",), _SUBNETS),
 )
 """Where to find the values for a node group of EKS if there is none to copy them from."""
+_PROFILE: Final = f"{_AWS_PLACE} --cluster-name {{cluster_name}} --fargate-profile-name NEW_PROFILE"
+FARGATE_PROFILE: Final = (
+    f"aws eks create-fargate-profile {_PROFILE} --pod-execution-role-arn {{pod_role_arn}} "
+    "--subnets {private_subnet_id} --selectors namespace={namespace}",
+    f"aws eks wait fargate-profile-active {_PROFILE}",
+)
+DRIVER_ADD_ONS: Final = {
+    "ebs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} aws-ebs-csi-driver"),
+    "efs.csi.aws.com": (AWS, f"{_EKS_ADD_ON} aws-efs-csi-driver"),
+    "pd.csi.storage.gke.io": (GOOGLE, f"{_GKE_ADD_ON} GcePersistentDiskCsiDriver=ENABLED"),
+    "filestore.csi.storage.gke.io": (GOOGLE, f"{_GKE_ADD_ON} GcpFilestoreCsiDriver=ENABLED"),
+    "disk.csi.azure.com": (AZURE, f"{_AKS_ADD_ON} --enable-disk-driver"),
+    "file.csi.azure.com": (AZURE, f"{_AKS_ADD_ON} --enable-file-driver"),
+    "blob.csi.azure.com": (AZURE, f"{_AKS_ADD_ON} --enable-blob-driver"),
+}
+"""The command that installs a storage driver in a managed cluster of its cloud."""
 AUTO_SCALING_GROUP: Final = PoolKind(
     AWS,
     "",

@@ -47,6 +47,7 @@ COUNT_FIELDS: Final = {
     "MPIJob": ("spec.mpiReplicaSpecs.{role}", "replicas"),
     "XGBoostJob": ("spec.xgbReplicaSpecs.{role}", "replicas"),
     "TrainJob": ("spec.trainer", "numNodes"),
+    "LeaderWorkerSet": ("spec.leaderWorkerTemplate", "size"),
     "JobSet": ("spec.replicatedJobs[{name}]", "replicas", "template.spec.parallelism"),
     "RayCluster": ("spec.workerGroupSpecs[{name}]", "replicas", "numOfHosts"),
     "RayJob": ("spec.rayClusterSpec.workerGroupSpecs[{name}]", "replicas", "numOfHosts"),

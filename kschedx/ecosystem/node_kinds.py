@@ -26,6 +26,8 @@ LOCAL_MARKS: Final = ("kind://", "minikube.k8s.io/", "docker-desktop", "k3d-", L
 
 They are compared with the node's provider ID, labels and name.
 """
+MINIKUBE_PROFILE: Final = "minikube.k8s.io/name"
+ADD_MINIKUBE_NODE: Final = "minikube node add --profile {profile}"
 SELF_CONTAINED_MARKS: Final = ("microk8s.io/", "k3s://", SELF_CONTAINED_LABEL)
 """Prefixes of a node's label or provider ID that identify MicroK8s and k3s.
 

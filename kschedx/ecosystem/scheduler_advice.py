@@ -176,7 +176,7 @@ USUAL: Final = (
         "its pods, and whether they are Ready",
     ),
     Usual(
-        r"taint \{(?!node\.kubernetes\.io/)([^\s:]+):",
+        r"taint \{(?!node\.kubernetes\.io/)(?P<taint>[^\s:]+):",
         r"Add a toleration for \1, if the pod may run on such a node",
         _NODES,
         "the value and the effect under Taints",

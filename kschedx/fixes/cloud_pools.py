@@ -1,7 +1,7 @@
 """A node pool as its cloud knows it, and the steps that change it with the cloud's command line."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Self
 
 from kschedx.api.node import Node
@@ -17,6 +17,7 @@ from kschedx.ecosystem.node_kinds import AUTOPILOT_LABEL, MADE_BY_PROVIDER, kind
 from kschedx.fixes.checks import Check
 from kschedx.fixes.commands import join_commands
 from kschedx.fixes.edits.edit import Step
+from kschedx.fixes.edits.manual import ManualStep
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -24,6 +25,23 @@ def names_of(cloud: Cloud, node: Node, snapshot: Snapshot, group: str = "") -> N
     """Return the names that the kubeconfig, the node and its group's name in the status tell."""
     in_node = clouds.names_in(_texts(node, group), cloud.in_node)
     return {**snapshot.cloud_names.get(cloud.name, {}), **in_node}
+
+
+def cluster_names(cloud: Cloud, cluster: ClusterView) -> Names:
+    """Return the names that the kubeconfig and any node of the cloud tell."""
+    found = ((view.node, clouds.cloud_of(view.node)) for view in cluster.nodes.values())
+    nodes = (node for node, own in found if own and own.name == cloud.name)
+    return names_of(cloud, next(nodes, Node()), cluster.snapshot)
+
+
+def with_cloud_commands(
+    step: ManualStep, cloud: Cloud, templates: Iterable[str], cluster: ClusterView, **given: str
+) -> ManualStep:
+    """Put these commands before the step's own, and say where to find their placeholders."""
+    values = {**cluster_names(cloud, cluster), **given}
+    first = join_commands(cloud_command(each, values) for each in templates)
+    notes = *step.notes, *lookup_rows(cloud, first, values)
+    return replace(step, command=join_commands(filter(None, (first, step.command))), notes=notes)
 
 
 def _texts(node: Node, group: str) -> Mapping[str, str]:

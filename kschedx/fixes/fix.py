@@ -238,7 +238,7 @@ class Fix(Record):
         """Return whether the fix changes something, but has neither a command nor a diff."""
         if not self.steps or self.commands or NO_FIX in rows or LOSES_DATA in rows:
             return False
-        looks = (isinstance(edit, ManualStep) and edit.only_looks for edit in self.edits)
+        looks = (edit.needs_no_command for edit in self.edits)
         return not (all(looks) or any(row.label is Label.IN_GIT and row.lines for row in rows))
 
     @published

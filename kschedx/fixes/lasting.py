@@ -40,7 +40,6 @@ from kschedx.ecosystem.operators import (
     SELECTOR,
 )
 from kschedx.ecosystem.pod_replacement import REPLACEMENTS, UNLISTED
-from kschedx.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.fixes.commands import await_revision_command
 from kschedx.fixes.diffs import Diff, diff_of, source_row
 from kschedx.fixes.edits.deletions import RecreatePods
@@ -49,6 +48,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.operator_jobs import RecreateJob
 from kschedx.fixes.resource_rules import stated_rules
+from kschedx.fixes.stopping import scaler_edit
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _EFFECT_ROWS: Final = {
@@ -174,21 +174,9 @@ def _in_autoscaler(
     target, snapshot = step.target, words.cluster.snapshot
     if replicas is None or target is None or not (scaler := scaler_of(target, snapshot)):
         return None
-    known, own_name = scaler_behind(scaler)
-    name = f"{known.kind} {own_name}"
     grows = isinstance(item, Workload) and replicas > item.replicas
-    limits = {}
-    if grows or scaler.minimum > replicas:
-        limits[known.minimum.removeprefix("spec.")] = scaler.minimum
-    if not grows or scaler.maximum < replicas:
-        limits[known.maximum.removeprefix("spec.")] = scaler.maximum
-    diff = diff_of(name, limits, dict.fromkeys(limits, replicas), "spec")
-    advice = f"change {name}, as it undoes any other scaling"
-    source = managed_by(scaler, snapshot) if known is HPA else None
-    step = replace(step, scaled_by=name, command="", patch=())
-    return Lasting(
-        step, (*_source_rows(source), Row(Label.IN_GIT, advice, (diff.place, *diff.lines)))
-    )
+    name, rows = scaler_edit(scaler, replicas, snapshot, grows=grows)
+    return Lasting(replace(step, scaled_by=name, command="", patch=()), rows)
 
 
 def _in_operator(

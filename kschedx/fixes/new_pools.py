@@ -12,12 +12,10 @@ from kschedx.api.words import join_all
 from kschedx.cluster.placement import HOSTNAME, ZONE, is_zone_label
 from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.clouds import (
-    AWS,
     EKS,
-    FIRST_GROUP_LOOKUPS,
     GOOGLE,
+    NEW_POOL,
     Values,
-    cloud_command,
     plain_names,
 )
 from kschedx.ecosystem.karpenter import INSTANCE_TYPE
@@ -31,15 +29,12 @@ from kschedx.ecosystem.pool_options import (
     Option,
     PoolOptions,
 )
-from kschedx.fixes.cloud_pools import CloudPool, lookup_rows, names_of
+from kschedx.fixes.cloud_pools import CloudPool
 from kschedx.fixes.edits.added_nodes import NEW_DOMAIN, AddNode, required_label_keys
 from kschedx.fixes.edits.edit import Step, Wording
 from kschedx.fixes.edits.holds import replicas
-from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.new_pool import AcceptNewPool
-from kschedx.snapshot.snapshot import Snapshot
 
-NEW_POOL: Final = "NEW_POOL"
 _PAIR: Final = lazy_compile(r"\w[\w./-]*=[\w.-]*(:\w+)?", re.ASCII)
 """A label or a taint without anything that a cloud's command line would read as more than that."""
 
@@ -187,16 +182,6 @@ class NewPool(Record, dict=True):
             if not (is_offered or name in self._known.own_resources):
                 yield Row(Label.NOTE, f"the nodes need a device plugin to offer {name}")
         yield Row(Label.NOTE, "the new pool gets the cloud's defaults for all else")
-
-
-def with_first_node_group(step: ManualStep, node: Node, snapshot: Snapshot) -> ManualStep:
-    """Add the command that creates a node group in the EKS cluster of this Fargate node."""
-    plain = {"new_pool": NEW_POOL, "labels": "", "eks_taints": ""}
-    values = {**names_of(AWS, node, snapshot), **plain, "size": "NODES", "most": "NODES"}
-    command = cloud_command(EKS.create, values)
-    general = (each for each in AWS.lookups if "pool" not in each.command)
-    cloud = replace(AWS, lookups=(*general, *FIRST_GROUP_LOOKUPS))
-    return replace(step, command=command, notes=(*step.notes, *lookup_rows(cloud, command, values)))
 
 
 def _is_reserved(key: str) -> bool:

@@ -9,10 +9,10 @@ from kschedx.api.record import replace
 from kschedx.api.words import agree, format_count, join_all
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.rows import Label, Row
-from kschedx.ecosystem.clouds import GOOGLE, cloud_command
-from kschedx.ecosystem.node_kinds import POOL_LABELS
+from kschedx.ecosystem.clouds import GOOGLE, cloud_command, plain_names
+from kschedx.ecosystem.node_kinds import ADD_MINIKUBE_NODE, MINIKUBE_PROFILE, POOL_LABELS
 from kschedx.fixes.cloud_pools import CloudPool
-from kschedx.fixes.commands import kubectl
+from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.added_nodes import NEW_DOMAIN, AddNode
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Edits, PodEdit, Step, Wording
@@ -24,6 +24,7 @@ from kschedx.fixes.new_pools import NewPool, joins_pool
 from kschedx.fixes.pool_growth import Growth
 
 _NEW_SIZE: Final = "NEW_SIZE"
+_MAX_LOCAL_NODES: Final = 5
 _Made = tuple[Step, list[Row]]
 
 
@@ -72,6 +73,11 @@ def with_node_commands(
 
 
 def _add(step: Step, edit: AddNode, added: Sequence[AddNode], words: Wording) -> _Made:
+    profile = words.cluster.nodes[edit.like].labels.get(MINIKUBE_PROFILE, "")
+    is_plain = not (edit.room or edit.labels) and edit.count <= _MAX_LOCAL_NODES
+    if is_plain and (names := plain_names([("profile", profile)])):
+        commands = [cloud_command(ADD_MINIKUBE_NODE, names)] * edit.count
+        return replace(step, command=join_commands(commands)), []
     if not joins_pool(edit, words):
         return _new_pool(step, edit, words)
     same = [e for e in added if _group(e, words) == _group(edit, words) and joins_pool(e, words)]

@@ -37,6 +37,7 @@ from kschedx.fixes.edits.claims import ProvideClaim, RecreateClaim
 from kschedx.fixes.edits.corrections import CorrectNodeLabel, CorrectValue, SelectOtherValue
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, Edits
 from kschedx.fixes.edits.holds import HoldPods
+from kschedx.fixes.edits.manual import NO_COMMAND
 from kschedx.fixes.edits.moves import MovePod, moved_pods
 from kschedx.fixes.edits.nodes import LabelNode, LabelNodes, RemoveTaint, Uncordon
 from kschedx.fixes.edits.placement import (
@@ -115,15 +116,18 @@ def in_order(fixes: Iterable[Fix]) -> Iterator[Fix]:
 
 def with_needless_last(fixes: Sequence[Fix]) -> tuple[Fix, ...]:
     """Leave to --details the later fixes that defeat the purpose which the first one keeps."""
-    later = (replace(fix, is_detail=_is_needless(fix, fixes[0])) for fix in fixes[1:])
+    later = (replace(fix, is_detail=_is_needless(fix, fixes)) for fix in fixes[1:])
     return *fixes[:1], *sorted(later, key=lambda fix: (fix.extra, fix.is_detail))
 
 
-def _is_needless(fix: Fix, first: Fix) -> bool:
+def _is_needless(fix: Fix, fixes: Sequence[Fix]) -> bool:
     if fix.is_detail or fix.is_for_second_cause:
         return fix.is_detail
     if any(isinstance(e, ReduceReplicas) and e.after * 2 < e.before for e in fix.edits):
         return True
+    first, ready = fixes[0], {each.approach for each in fixes if solves_all(each) and each.commands}
+    if fix.approach is Approach.ADD_CAPACITY and fix.approach in ready and NO_COMMAND in fix.rows:
+        return True  # another fix adds capacity too, and can be carried out
     # The pod's rule is right, or is put right. Nodes that only seem to meet it are no remedy.
     repairs_rule = isinstance(first.edits[0], NodePoolEdit | CorrectValue | CorrectNodeLabel)
     repairs_rule &= not isinstance(first.edits[0], SelectOtherValue)

@@ -153,6 +153,8 @@ class Outcomes:
             else:  # only a Job's running pods go with it
                 pods = (each for each in pods if each.key == pod.key or not each.spec.node_name)
             new = (recreated(each, self.cluster.snapshot) for each in pods)
+            if changed.spec.node_name not in ("", pod.spec.node_name):  # a corrected nodeName
+                new = (each.with_spec(node_name=changed.spec.node_name) for each in new)
             cluster = cluster.with_objects([apply_all(edits, p, self.cluster)[0] for p in new])
         return with_new_nodes(replace(experiment, snapshot=cluster.snapshot, item=item), edits)
 

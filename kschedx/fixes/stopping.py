@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
@@ -16,6 +17,7 @@ from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.scalers import scaler_of
+from kschedx.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.fixes.commands import delete_command, kubectl, patch_command
 from kschedx.fixes.diffs import Diff, diff_of, field_diff, source_row
 from kschedx.fixes.edits.manual import ManualStep
@@ -33,6 +35,23 @@ def with_replicas(step: ManualStep, item: object, count: int, snapshot: Snapshot
     command = kubectl("scale", name, "-n", item.namespace, f"--replicas={count}")
     diff = field_diff(object_name(item), "spec.replicas", item.replicas, count)
     return _lasting(step, item, command, diff, snapshot)
+
+
+def scaler_edit(
+    scaler: HorizontalPodAutoscaler, replicas: int, snapshot: Snapshot, *, grows: bool = False
+) -> tuple[str, tuple[Row, ...]]:
+    """Return the object whose limits hold a workload at `replicas`, and the rows with its edit."""
+    known, own_name = scaler_behind(scaler)
+    name = f"{known.kind} {own_name}"
+    limits = {}
+    if grows or scaler.minimum > replicas:
+        limits[known.minimum.removeprefix("spec.")] = scaler.minimum
+    if not grows or scaler.maximum < replicas:
+        limits[known.maximum.removeprefix("spec.")] = scaler.maximum
+    diff = diff_of(name, limits, dict.fromkeys(limits, replicas), "spec")
+    edit = replace(diff.row, text=f"change {name}, as it undoes any other scaling")
+    source = managed_by(scaler, snapshot) if known is HPA else None
+    return name, (source_row(source), edit) if source else (edit,)
 
 
 def with_stop(step: ManualStep, pods: Sequence[Pod], snapshot: Snapshot) -> ManualStep:

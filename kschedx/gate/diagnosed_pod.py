@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 from typing import Final, Self
 
+from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.words import format_count
 from kschedx.cluster.mutations.addition import changes_additions
@@ -107,7 +108,7 @@ class DiagnosedPod(Record, dict=True):
         shown, own = tuple(items[:_MAX_FIXES]), own_fix(items)
         if own is not None and own not in shown:
             shown = (*shown[:-1], own)
-        best = Fixes(tuple(map(self._without_own_pod, shown)))
+        best = Fixes(tuple(without_own_pod(fix, evidence.pod) for fix in shown))
         return tuple(
             map(for_manifests, advise(best, evidence.pod, evidence.cluster, new=True).items)
         )
@@ -118,23 +119,24 @@ class DiagnosedPod(Record, dict=True):
         is_undone = any(changes_additions(pod, after) for after in changed)
         return not is_undone and self.diagnosis.allows(edits)
 
-    def _without_own_pod(self, fix: Fix) -> Fix:
-        """Return the fix without the commands that delete or inspect the pod.
 
-        The pod exists only in the simulation, so these commands would fail.
-        """
+def without_own_pod(fix: Fix, pod: Pod) -> Fix:
+    """Return the fix without the commands that delete or inspect the pod.
 
-        def needs_pod(step: Step) -> bool:
-            return self.evidence.pod.key in (*step.deleted_pods, step.checked_pod)
+    The pod exists only in the simulation, so these commands would fail.
+    """
 
-        steps = (
-            step
-            if step.edit and step.edit.cost is Cost.NODE_ADDED
-            else replace(step, command="" if needs_pod(step) else step.command, confirm="")
-            for step in fix.steps
-            if step.code != RecreatePods.code or step.code in fix.codes
-        )
-        return replace(fix, steps=tuple(steps))
+    def needs_pod(step: Step) -> bool:
+        return pod.key in (*step.deleted_pods, step.checked_pod)
+
+    steps = (
+        step
+        if step.edit and step.edit.cost is Cost.NODE_ADDED
+        else replace(step, command="" if needs_pod(step) else step.command, confirm="")
+        for step in fix.steps
+        if step.code != RecreatePods.code or step.code in fix.codes
+    )
+    return replace(fix, steps=tuple(steps))
 
 
 def cause_rows(explanation: Explanation) -> Iterator[Row]:

@@ -1,6 +1,7 @@
 """The result of the simulation for the pods of new and scaled-up workloads."""
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import reduce
 from itertools import islice
 
 from kschedx.api.pod import Pod
@@ -9,24 +10,32 @@ from kschedx.api.words import agree, format_count, join_names
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.needs import NeedKind
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.never_tried import SchedulerNotServed
 from kschedx.explain.autoscaling.simulated import (
     not_checked_in,
     why_scale_up_is_unknown,
 )
+from kschedx.explain.diagnoses.nodes.near_labels import meant_node
 from kschedx.explain.explanation import explain
 from kschedx.explain.investigation import investigate
 from kschedx.explain.resources.shortage import Shortage
 from kschedx.explain.situation import Situation
+from kschedx.fixes.advice import advise
+from kschedx.fixes.edits.corrections import CorrectValue
+from kschedx.fixes.edits.edit import Edit
+from kschedx.fixes.edits.placement import DropNodeName
+from kschedx.fixes.fix import Fix, Fixes, for_manifests, steps
 from kschedx.gate import suspects
 from kschedx.gate.applied import Applied
-from kschedx.gate.diagnosed_pod import DiagnosedPod, cause_rows
+from kschedx.gate.diagnosed_pod import DiagnosedPod, cause_rows, without_own_pod
 from kschedx.gate.findings import Finding, part_of, pods_would_not
 from kschedx.gate.outcomes import AppliedOutcomes
 from kschedx.gate.targets import SCALED, CheckTarget
 from kschedx.scenarios.pending_pod import with_autoscaler
 from kschedx.simulate.controllers.kinds import controller_of
+from kschedx.simulate.kubelet import admission_failure
 from kschedx.simulate.live_pod import LivePod
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import key_of
@@ -191,6 +200,23 @@ class NewPods(Record, dict=True):
             if self.applied.with_fixes:
                 finding = replace(finding, fixes=pending.first.find_fixes(self._outcomes, more))
             yield finding
+
+    def node_name_fixes(self, target: CheckTarget, live: LivePod) -> tuple[Fix, ...]:
+        """Return the changes of a pod's nodeName with which its workload starts."""
+        if not self.applied.with_fixes:
+            return ()
+        pod, cluster = live.pod, self._outcomes.cluster
+        meant = "" if live.node in cluster.nodes else meant_node(live.node, cluster, by_label=False)
+        edits: list[Edit] = [DropNodeName(live.node)]
+        if node := cluster.nodes.get(meant):
+            views = (each.view for each in self.applied.pods(target) if each.node == live.node)
+            if admission_failure(live, reduce(NodeView.with_pod, views, node)) is None:
+                edits.insert(0, CorrectValue("nodeName", live.node, meant))
+        tried = (Fix((edit,), steps=steps([edit], pod, cluster)) for edit in edits)
+        tested = (self._outcomes.tested(fix, pod) for fix in tried)
+        found = Fixes(tuple(fix for fix in tested if fix.complete))
+        fixes = advise(found, pod, cluster, new=True).items
+        return tuple(for_manifests(without_own_pod(fix, pod)) for fix in fixes)
 
     def _no_node_finding(self, code: str, pending: PendingPods) -> Finding:
         target, first = pending.target, pending.first

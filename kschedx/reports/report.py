@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.published import Hidden, NodeNames, published
-from kschedx.api.record import Record
+from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, as_sentence, end_sentence, join_names
 from kschedx.api.work import SearchKind
 from kschedx.cluster.references import PodReference
@@ -77,6 +77,8 @@ class SimulationReport(Report, kw_only=True):
     """Sentences on the state in which it ends, such as "The 3 old pods keep serving."."""
     harmed: tuple[LastingLoss, ...] = ()
     """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
+    outage: Hidden[str] = ""
+    """A clause on those that lose all Ready pods, for a verdict that it does not complete."""
     searched: Hidden[bool] = False
     """Whether kschedx searched for fixes because the rollout or drain gets stuck."""
     check: Hidden[tuple[Row, ...]] = ()
@@ -94,7 +96,7 @@ class SimulationReport(Report, kw_only=True):
     @published
     def message(self) -> str:
         """The verdict in one or two sentences, which begin with the answer."""
-        return self.verdict.text
+        return replace(self.verdict, outage=self.outage).text
 
     @property
     def reason(self) -> str:

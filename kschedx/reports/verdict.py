@@ -29,6 +29,8 @@ class Verdict(Record):
     """A clause such as "the rollout of Deployment shop/web would deadlock at its first pod"."""
     reason: str = ""
     """A clause on why. If it completes, this is the harm that the reader would not expect."""
+    outage: str = ""
+    """A clause on the other workloads that lose all Ready pods before it stops."""
 
     @classmethod
     def completes(cls, subject: str, harm: str, *, is_unsafe: bool) -> "Verdict":
@@ -51,7 +53,7 @@ class Verdict(Record):
             return f"Yes, but {self.reason}. {as_sentence(self.prediction)}"
         if self.answer is Answer.NOT_SAFELY:
             return f"{self.answer}: {self.reason}. {as_sentence(self.prediction)}"
-        first = f"{self.answer}: {self.prediction}."
+        first = f"{self.answer}: {', and '.join(filter(None, (self.outage, self.prediction)))}."
         # The diagnosis of a Pending pod may begin with the name of a node.
         sentence = as_sentence if self.answer is Answer.NOT_CHECKED else begin_sentence
         return f"{first} {sentence(self.reason)}" if self.reason else first

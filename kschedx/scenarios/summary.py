@@ -4,13 +4,13 @@ from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.api.record import Record, replace
-from kschedx.api.words import format_count
+from kschedx.api.words import agree, format_count, noun_and_names
 from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.edit import Wording
-from kschedx.fixes.harm_rows import losses_in_words
+from kschedx.fixes.harm_rows import losses_in_words, workload_in_words
 from kschedx.scenarios.pods import name_pods
 from kschedx.simulate.events import SimulationEvent
-from kschedx.simulate.outcome import Outcome
+from kschedx.simulate.outcome import LastingLoss, Outcome
 from kschedx.simulate.world import World
 
 
@@ -24,6 +24,16 @@ class Summary(Record):
     """Sentences on the state in which it ends."""
     symptom: str = ""
     """A clause that `cause` explains, such as "the new pod stays Pending"; may be empty."""
+    outage: str = ""
+    """A clause on the other workloads that lose all Ready pods, if `cause` is about the stop."""
+
+    def with_outage(self, losses: Iterable[LastingLoss], words: Wording, *, is_sure: bool) -> Self:
+        """Name the workloads that end with no Ready pod, so that the verdict begins with them."""
+        down = [each.workload for each in losses if each.is_outage]
+        if not down:
+            return self
+        names = agree(len(down), workload_in_words(down[0], words), f"{len(down)} workloads")
+        return replace(self, outage=f"{names} {'would' if is_sure else 'may'} be down")
 
     def with_rows(self, *rows: Row) -> Self:
         return replace(self, rows=(*self.rows, *rows))
@@ -51,6 +61,22 @@ def undecided(world: World, namespace: str = "") -> Summary:
         cause = f"it depends on whether {answer.autoscaler} adds a node"
         return Summary(cause, (Row(Label.WHY, f"{name} fits none of the existing nodes"),))
     return Summary(why, symptom=f"the simulation cannot decide about {name}")
+
+
+def webhook_rows(world: World) -> Iterator[Row]:
+    """Yield the harm to all other workloads if a webhook loses its last Ready pod."""
+    down = sorted({each.webhook.name for each in world.webhooks.without_endpoint()})
+    brief = sorted(world.webhooks.interrupted.keys() - down)
+    for names, when in ((down, "from then on"), (brief, "for a moment")):
+        if names:
+            hooks = noun_and_names("admission webhook", names)
+            yield Row(
+                Label.HARM, f"new pods that need {hooks} are refused {when}", is_replayed=True
+            )
+    if world.webhooks.doubted:
+        yield Row(
+            Label.NOTE, "first give the webhook a second pod, or let it skip its own namespace"
+        )
 
 
 def assumption_row(clause: str) -> Row:

@@ -21,11 +21,13 @@ from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.readiness import is_dead, ready_since, why_not_ready
 from kschedx.cluster.views import ClusterView
+from kschedx.cluster.webhooks import required_webhooks
 from kschedx.engine.causes.simulation import CannotStart
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.named_pods import may_own_named_pods, named_pods
 from kschedx.simulate.store import ObjectStore
 from kschedx.simulate.unready_pods import UnreadyPods
+from kschedx.simulate.webhook_endpoints import ServedWebhook, served_webhooks
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -107,6 +109,13 @@ class InitialState(Record, dict=True):
     @cached_property
     def budgets(self) -> BudgetIndex:
         return BudgetIndex(self.snapshot.all(PodDisruptionBudget), self.snapshot.all(Pod).values())
+
+    @cached_property
+    def webhooks(self) -> tuple[ServedWebhook, ...]:
+        """The webhooks that had a Ready pod when the cluster was read, and still apply."""
+        required = required_webhooks(self.snapshot)
+        served = served_webhooks(self.snapshot.as_read or self.snapshot) if required else ()
+        return tuple(each for each in served if each.webhook in required)
 
     def covered_pods(self, budget: str) -> list[LivePod]:
         return [self.store.pods[key] for key in self.budgets.pods.get(budget, ())]

@@ -32,6 +32,7 @@ from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import SnapshotLacks
 from kschedx.engine.causes.devices import DeviceClaimPending
+from kschedx.engine.causes.simulation import Unknown
 from kschedx.engine.queue import Change, PodEvent
 from kschedx.engine.traces import Verdict
 from kschedx.simulate.admission import SimulatedAdmission
@@ -54,6 +55,7 @@ from kschedx.simulate.events import (
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import RACING_KINDS, Choices, Race
 from kschedx.simulate.unready_pods import Recovery
+from kschedx.simulate.webhook_endpoints import WebhookEndpoints
 from kschedx.snapshot.snapshot import Snapshot
 
 T = TypeVar("T")
@@ -215,6 +217,10 @@ class World:
         return Attachments(self.initial.attached)
 
     @cached_property
+    def webhooks(self) -> WebhookEndpoints:
+        return WebhookEndpoints(self.initial.webhooks, self.store)
+
+    @cached_property
     def budgets(self) -> BudgetIndex:
         """The index that finds a pod's disruption budgets.
 
@@ -254,6 +260,9 @@ class World:
             missing = missing_fact(live.pod, item or live.pod, self.snapshot) if live else ""
             if why := missing or self.actors.doubt(owner):
                 self.not_checked[str(owner)] = why
+        for live, served in self.webhooks.doubted:
+            why = Unknown.WEBHOOK_ADMITS_ITSELF.of(served.webhook.name)
+            self.not_checked[str(self.store.workload_of(live) or live.key)] = why
 
     def simulates(self, owner: Owner) -> bool:
         """Whether the workload `owner` exists in the simulation, so that its controller runs."""
@@ -363,6 +372,7 @@ class World:
         view = self.views.of(pod)
         live = LivePod(view, owner, self.now)
         refusal = refusal or self.admission.refusal(view, owner)
+        refusal = refusal or self.webhooks.refusal(live, self.snapshot)
         if refusal is not None:
             if owner is not None and self.blocked.record_refusal(owner, refusal):
                 code = "quota" if isinstance(refusal, QuotaRefusal) else "not-created"
@@ -498,6 +508,10 @@ class World:
         live = self.update_pod(live, replace(live.pod, status=status), ready_since=ready_since)
         self._notify_pod_changed(live)
         self.record("ready" if live.ready else "not-ready", live)
+        if self.blocked.reasons and self.webhooks.is_endpoint(live):
+            for namespace in sorted({owner.namespace for owner in self.blocked.reasons}):
+                for owner, at in self.blocked.plan_retries(namespace, self.now, self.choose):
+                    self.event_queue.add(at, RESYNC, owner)
 
     def set_terminal_phase(self, live: LivePod, phase: str, reason: str = "") -> None:
         """Move a pod to a terminal phase, which frees its resources for the scheduler."""

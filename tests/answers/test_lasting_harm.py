@@ -15,7 +15,7 @@ from kschedx.fixes.edits.rollback import UndoRollout
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.scenarios.stopped_rollout import rollback_fix
 from tests.questions import ask
-from tests.simulate.clusters import Raw, choice, cluster, deployment, stateful_set
+from tests.simulate.clusters import Raw, budget, choice, cluster, deployment, stateful_set
 from tests.simulate.drains import ZONE, Parts, answer, pool, with_volumes
 
 RECREATE = {"strategy": {"type": "Recreate"}}
@@ -104,6 +104,26 @@ def test_drain_that_leaves_a_database_pod_pending(nodes: list[str], zones: str, 
     assert found.screen.verdict.startswith("Not safely: ")
     assert harmed(found.report) == [("db", len(nodes), after)]
     assert found.fixes == [["add-node"]]
+
+
+def test_stuck_drain_begins_with_the_outage_and_fixes_both() -> None:
+    db = with_volumes(stateful_set("db", "1", "n1"), ZONE, "a")
+    web = deployment("web", "1", "n1"), budget("web", "web", minAvailable=1)
+    found = answer([pool("ab"), db, *web], "simulate-drain n1")
+
+    assert found.outcome == "stuck"
+    assert found.screen.verdict.startswith("No: StatefulSet default/db would be down, and ")
+    assert found.fixes[0] == ["add-node", *found.fixes[1]]
+
+
+def test_stuck_rollout_begins_with_the_outage_and_fixes_both() -> None:
+    parts = [pool("a"), HIGH, urgent("web", "1", "n1", "n1"), deployment("batch", "2", "n1")]
+    found = answer(parts, GROWS)
+
+    assert found.outcome == "deadlock"
+    assert found.screen.verdict.startswith("No: Deployment batch would be down, and ")
+    assert found.screen.fixes[0].action.startswith("Add 2 nodes")
+    assert found.report["fixes"][0]["evicts"] == []
 
 
 def test_drain_with_a_moment_of_downtime_is_no_harm() -> None:

@@ -2,6 +2,7 @@
 
 import json
 import shlex
+from pathlib import Path
 
 import pytest
 
@@ -9,7 +10,7 @@ from kschedx.fixes import checks
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix, Fixes
 from tests.form import unready_fixes
-from tests.questions import answer_to
+from tests.questions import QUESTIONS, answer_to, ask
 from tests.screens import Screen
 
 
@@ -33,10 +34,51 @@ def fixes_of(name):
         ("reports/one-claim-under-two-volume-names", "- - name: uploads + - name: site"),
         ("reports/request-raised-by-vpa", "[indexer].maxAllowed: + memory: 7Gi"),
         ("reports/restart-refused-by-dead-webhook", "operator: NotIn, values: [hook]"),
+        ("autoscaler/limit-of-zero", '- cpu: "0" + cpu: HIGHER_LIMIT'),
+        ("autoscaler/cloud-has-no-machine", "+ values: [m5, ANOTHER]"),
+        ("autoscaler/zones-do-not-meet", "subnetSelectorTerms: + - {id: SUBNET_IN_ZONE}"),
+        ("reports/nodes-not-read", '- cpu: "1" + cpu: LOWER_AMOUNT'),
     ],
 )
 def test_fix_without_a_command_shows_its_edit(name, lines):
     assert lines in fixes_of(name)[0].rows["In git"]
+
+
+@pytest.mark.parametrize(
+    ("name", "number", "starts"),
+    [
+        (
+            "created-before-fargate-profile",
+            1,
+            ["aws eks create-fargate-profile", "aws eks wait", "kubectl rollout restart"],
+        ),
+        ("ebs-volume-on-fargate", 1, ["aws eks create-nodegroup"]),
+        ("ebs-driver-not-installed", 1, ["aws eks create-addon"]),
+        ("anti-affinity-on-minikube", 3, ["minikube node add"] * 2),
+        (
+            "argo-rollout-deadlock",
+            1,
+            [*["kubectl wait pod"] * 2, "kubectl get pod", "kubectl delete pod"],
+        ),
+    ],
+)
+def test_each_command_runs_only_after_the_one_before_it(name, number, starts):
+    commands = fixes_of(f"reports/{name}")[number - 1].commands
+
+    assert [" ".join(line.split()[:3]) for line in commands] == starts
+    assert all(line.endswith(" &&") for line in commands[:-1])
+
+
+def test_misspelt_node_of_a_volume_is_corrected_in_a_simulation(tmp_path):
+    *question, file = QUESTIONS["reports/volume-names-wrong-node"]
+    (cluster := tmp_path / "cluster.yaml").write_text(
+        Path(file).read_text().replace("worker-a01", "minikub")
+    )
+
+    fix = Screen.of(ask(*question, str(cluster)).out).fixes[0]
+
+    assert fix.rows["Result"].endswith("on minikube (simulated)")
+    assert fix.rows["In git"].endswith("- values: [minikub] + values: [minikube]")
 
 
 def test_missing_claim_is_created_with_a_placeholder_for_its_size():

@@ -173,7 +173,7 @@ def queued(kind="RayJob", count=1, **spec):
     workload = next(item for item in items if item["kind"] == "Workload")
     template = {"spec": clusters.spec("50", **spec)}
     workload["spec"]["podSets"] = [{"name": "worker", "count": count, "template": template}]
-    workload["metadata"]["ownerReferences"][0]["kind"] = kind
+    workload["metadata"]["ownerReferences"][0] |= {"kind": kind, "apiVersion": ""}
     workload["status"] = {}
     return items
 
@@ -182,6 +182,7 @@ def queued(kind="RayJob", count=1, **spec):
     ("kind", "words"),
     [
         ("PyTorchJob", "spec.pytorchReplicaSpecs.Worker: - replicas: 4 + replicas: 1"),
+        ("LeaderWorkerSet", "spec.leaderWorkerTemplate: - size: 4 + size: 1"),
         ("RayJob", "workerGroupSpecs[worker]: + replicas: GROUPS + numOfHosts: PODS_PER_GROUP"),
     ],
 )
@@ -189,6 +190,16 @@ def test_fewer_pods_are_set_in_the_field_of_the_kind(why, kind, words):
     screen = why(queued(kind, 4), target=f"{kind.lower()}/ml/tune")
 
     assert words in fix_with("at once", screen).rows["In git"]
+
+
+def test_size_of_a_leader_worker_set_counts_its_leader(why):
+    items = queued("LeaderWorkerSet", 4)
+    leader = {"name": "leader", "count": 1, "template": {"spec": clusters.spec("1")}}
+    next(item for item in items if item["kind"] == "Workload")["spec"]["podSets"].insert(0, leader)
+
+    screen = why(items, target="leaderworkerset/ml/tune")
+
+    assert "- size: 5 + size: 2" in fix_with("at once", screen).rows["In git"]
 
 
 def test_affinity_is_widened_to_the_labels_of_a_flavor(why):

@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.cluster.rows import Label
 from tests.gate.rules.cases import TWO
-from tests.gate.sets import budget, manifests, report, workload
+from tests.gate.sets import budget, cluster, manifests, node, report, workload
 from tests.gate.test_form import CASES, report_of
 
 RULES = ("api-not-served", "blocks-drain", "claim-deleted", "never-starts", "replicas-reset")
@@ -23,3 +23,18 @@ def test_budget_that_never_allows_an_eviction_gets_its_diff():
     (diff,) = report(TWO, new).findings[0].fixes[0].diffs
 
     assert (diff.path, diff.lines) == ("spec", ("- minAvailable: 2", "+ maxUnavailable: 1"))
+
+
+@pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "Job"])
+@pytest.mark.parametrize(
+    ("cpu", "codes"), [("1", ["correct-value", "drop-node-name"]), ("3", ["drop-node-name"])]
+)
+def test_misspelt_node_name_is_corrected_if_the_pod_fits_there(kind, cpu, codes):
+    nodes = cluster(node("worker", "2"), node("large"))
+
+    (finding,) = report(
+        nodes, manifests(workload(kind, "x", None, cpu, nodeName="worcer"))
+    ).findings
+
+    assert [fix.codes for fix in finding.fixes] == [(code,) for code in codes]
+    assert all(fix.complete and fix.diffs and not fix.commands for fix in finding.fixes)

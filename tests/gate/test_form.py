@@ -52,7 +52,8 @@ def test_findings_follow_the_form(code, name, tmp_path, monkeypatch):
     assert len(whole.findings) == len(CASES[code, name][-1])
     for finding in whole.findings:
         screen = render_check(replace(whole, findings=(finding,)), Style(width=80))
-        unwrapped = (row.lines[0] for fix in finding.fixes for row in fix.rows if row.lines)
+        rows = [row for fix in finding.fixes for row in fix.rows]
+        unwrapped = [line for r in rows for line in (r.lines if r.label == "Run" else r.lines[:1])]
         places = ("-->", *unwrapped)
         prose = [line for line in screen.splitlines() if not any(place in line for place in places)]
         assert form_faults(screen, has_headline=False) == []

@@ -7,6 +7,7 @@ from collections import Counter
 import pytest
 
 from kschedx.render.text.page import PIPE_WIDTH
+from tests.fixes.without_command import lacking_command
 from tests.form import MAX_MEDIAN_LINES, form_faults, too_wide, unready_fixes
 from tests.questions import QUESTIONS, answer_to, shared_work
 from tests.render.terminal import on_terminal
@@ -36,6 +37,7 @@ def test_short_answer_follows_the_form(name):
 @pytest.mark.parametrize("name", QUESTIONS)
 def test_each_fix_can_be_carried_out_or_checked_from_the_screen(name):
     assert unready_fixes(screen(name)) == []
+    assert lacking_command(screen(name)) == []
 
 
 @pytest.mark.parametrize("name", QUESTIONS)

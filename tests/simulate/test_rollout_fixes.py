@@ -237,7 +237,7 @@ def test_fix_that_displaces_a_pod_in_the_first_second_is_harmful() -> None:
     [
         (None, "Remove pod hungry"),
         (("Job", "load"), "Suspend Job load"),
-        (("ReplicaSet", "load"), "Scale ReplicaSet load down by 1 Pending pod"),
+        (("ReplicaSet", "load"), "Scale ReplicaSet load down by 1 pod"),
     ],
 )
 def test_competing_pod_is_held_back_by_a_real_operation(owner, action: str) -> None:
@@ -246,7 +246,11 @@ def test_competing_pod_is_held_back_by_a_real_operation(owner, action: str) -> N
     assert (fix.action, fix.complete) == (f"{action} until the rollout is done", True)
     assert "owner" in _text(fix, "Ask")
     suspend = """kubectl patch job/load -n default -p '{"spec":{"suspend":true}}'"""
-    assert fix.commands == ((suspend,) if action.startswith("Suspend") else ())
+    if owner is None:
+        (command,) = fix.commands
+        assert command.index("-o json > saved-") < command.index("kubectl delete pod")
+    else:  # the ReplicaSet was not read, so its number of replicas is unknown
+        assert fix.commands == ((suspend,) if action.startswith("Suspend") else ())
 
 
 @pytest.mark.parametrize(

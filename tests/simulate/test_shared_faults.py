@@ -1,6 +1,7 @@
 """What one workload shows of a webhook or a network plugin holds for all that depend on it."""
 
 import copy
+import json
 
 import pytest
 
@@ -27,6 +28,7 @@ from tests.cluster.mutations.objects import (
     node,
     owned,
     pod,
+    running,
     stored,
     template,
     webhook,
@@ -87,6 +89,46 @@ def test_a_webhook_without_a_ready_pod_may_refuse_before_any_report(ready, expec
     hook = injector(clientConfig={"service": {"namespace": "other", "name": "hook"}})
 
     assert outcomes(tmp_path, [*NODES, *web(), *BOTH, *server, *service, hook]) == expected
+
+
+# A drain that evicts the webhook's only pod
+
+QUICK = {"terminationGracePeriodSeconds": 1}
+ONLY_N1 = {"nodeSelector": {"kubernetes.io/hostname": "n1"}}
+
+
+def with_webhook_on_n1(spec, own_namespace, **fields):
+    server = running(template("hook", "100m", **spec), {})
+    service = stored("Service", "hook", spec={"selector": {"app": "hook"}})
+    hook = injector(clientConfig={"service": {"namespace": "other", "name": "hook"}}, **fields)
+    labels = namespaces(shop=MESHED, other=own_namespace)
+    return [*NODES, *web(), *labels, *moved("other", [*server, service]), hook]
+
+
+@pytest.mark.parametrize(
+    ("spec", "own_namespace", "expected", "losing"),
+    [
+        ({}, {}, "completes", []),
+        (QUICK, {}, "completes", []),
+        ({}, MESHED, "not-checked", []),
+        (QUICK | ONLY_N1, {}, "completes", ["hook", "web"]),
+    ],
+)
+def test_drain_takes_the_webhook_down(spec, own_namespace, expected, losing, tmp_path):
+    objects = with_webhook_on_n1(spec, own_namespace)
+    report = json.loads(answer(tmp_path, "simulate-drain", objects, "-o", "json").out)
+
+    assert report["outcome"] == expected
+    assert [each["workload"]["name"] for each in report["harmed"]] == losing
+    when = "from then on" if losing else "for a moment"
+    assert f"{HOOK} are refused {when}" in " ".join(report["warnings"])
+
+
+def test_drain_of_a_webhook_that_may_fail_refuses_nothing(tmp_path):
+    objects = with_webhook_on_n1(QUICK, MESHED, failurePolicy="Ignore")
+
+    assert outcome(tmp_path, "simulate-drain", objects) == "completes"
+    assert HOOK not in answer(tmp_path, "simulate-drain", objects).out
 
 
 # A first install

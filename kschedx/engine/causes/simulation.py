@@ -29,6 +29,9 @@ class Unknown(_Cause):
     DEFERRED_RESIZE = "a deferred resize may evict other pods"
     TAINT_EVICTS = "it depends on when a taint evicts the pods of {}"
     WEBHOOK_NOT_READY = "its pods need admission webhook {}, whose Service {} has no Ready pod"
+    WEBHOOK_ADMITS_ITSELF = (
+        "its new pod needs admission webhook {}, whose last Ready pod is stopping just then"
+    )
     SCALE_UP = "it depends on whether {} adds a node"
     EMPTY_GROUP = "other waiting pods may get nodes of node group {}, which has none to go by"
     NODES_IN_VAIN = (
@@ -45,6 +48,7 @@ class CannotStart(_Cause):
     NO_NETWORK = "{} has no network plugin"
     NODE_REPORTS = '{} reports "{}"'
     NODE_IS_SILENT = "the kubelet of {} does not respond"
+    WEBHOOK_STOPPED = "admission webhook {} has no Ready pod by then"
 
 
 class KubeletRejects(_Cause):

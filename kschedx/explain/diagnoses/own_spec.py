@@ -16,6 +16,7 @@ from kschedx.fixes.checks import Check
 from kschedx.fixes.diffs import Diff, diff_of, field_diff
 from kschedx.fixes.edits.edit import POD_SPEC_PATHS, PodEdit, apply_all
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.snapshot.unknown_fields import UNNAMED
 
 
 def _dotted(kind: str) -> str:
@@ -59,16 +60,17 @@ def edit_diff(evidence: Evidence, *edits: PodEdit) -> Diff:
     return spec_diff(evidence, as_document(evidence.pod.spec), as_document(changed.spec))
 
 
-def metadata_diff(evidence: Evidence, field: str, key: str, value: str) -> Diff:
-    """Return the change that gives the pod one of its "labels" or "annotations"."""
+def metadata_diff(evidence: Evidence, field: str, key: str, value: str | None) -> Diff:
+    """Return the change that gives the pod one of its "labels" or "annotations", or none."""
     old = getattr(evidence.pod.metadata, field).get(key)
-    return _template_diff(evidence, {key: old} if old else {}, {key: value}, f"metadata.{field}")
+    after = {} if value is None else {key: value}
+    return _template_diff(evidence, {key: old} if old else {}, after, f"metadata.{field}")
 
 
 def with_lower_requests(
-    step: ManualStep, most: Mapping[str, int], evidence: Evidence
+    step: ManualStep, most: Mapping[str, int | None], evidence: Evidence
 ) -> ManualStep:
-    """Add the edit that lowers the requests of the pod's largest container."""
+    """Add the edit that lowers the requests of the pod's largest container. None is unknown."""
     spec, first = evidence.pod.spec, next(iter(most))
     parts = [(f"containers[{each.name}].", each.resources) for each in spec.containers]
     parts += [(f"initContainers[{each.name}].", each.resources) for each in spec.init_containers]
@@ -78,7 +80,10 @@ def with_lower_requests(
     place, resources = max(parts, key=lambda part: amount(first, part[1].requests.get(first, 0)))
     # The others take a share too, which only their owner can divide.
     is_shared = parts[1:] or spec.overhead
-    lower = {name: "LOWER_AMOUNT" if is_shared else exact(name, most[name]) for name in most}
+    lower = {
+        name: "LOWER_AMOUNT" if is_shared or limit is None else exact(name, limit)
+        for name, limit in most.items()
+    }
     # A limit that equals its request often has to, as for GPUs.
     tied = {
         n: lower[n]
@@ -112,7 +117,7 @@ def _template_diff(evidence: Evidence, before: Any, after: Any, path: str) -> Di
     pod, owner = evidence.pod, evidence.template_owner
     kind = ObjectIdentity.of(owner).kind if owner is not None else ""
     if not pod.metadata.controller and owner is None:
-        return diff_of(f"Pod {pod.name}", before, after, path)
+        return diff_of("The pod" if pod.name == UNNAMED else f"Pod {pod.name}", before, after, path)
     is_own = owner is not None and evidence.own_workload == f"{kind} {owner.name}"
     if is_own and kind in POD_SPEC_PATHS and not operator_of_pod(pod, evidence.snapshot):
         template = _dotted(kind).removeprefix(".").removesuffix("spec")

@@ -337,7 +337,10 @@ def _with_fewer_pods(
     message = f"run {pods} at once instead of {counts[0].before}, if they need not run together"
     patch = (_add("/spec/parallelism", count),) if (pod_sets[0].min_count or 0) < count else ()
     fewer = (replace(p, count=count, min_count=None) if p.name == name else p for p in pod_sets)
-    diffs, notes = count_change(evidence.queued.owner, name, counts[0].before, count)
+    others = sum(each.count for each in pod_sets if each.name != name)
+    leader = others if evidence.queued.integration.admits_each_group else 0  # in the group's size
+    sizes = counts[0].before + leader, count + leader
+    diffs, notes = count_change(evidence.queued.owner, name, *sizes)
     step = Step("run-fewer-pods", message, patch=patch)
     change = _of_job(evidence, step, diffs, pod_sets=tuple(fewer))
     change = replace(change, notes=(*change.notes, *notes))

@@ -10,13 +10,14 @@ from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelectorRequirement
 from kschedx.api.similar import meant_name
-from kschedx.api.storage import StorageClass
+from kschedx.api.storage import PersistentVolume, StorageClass
 from kschedx.api.words import few_names
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import purpose_of
 from kschedx.fixes.commands import kubectl, replace_command
+from kschedx.fixes.diffs import Diff, field_diff
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Step, Wording
 from kschedx.snapshot.custom_resources import value_at
 
@@ -257,3 +258,37 @@ def _names(spec: PodSpec, taint: Taint) -> bool:
     return not untolerated_taints(
         [taint], tuple(toleration for toleration in spec.tolerations if toleration.key)
     )
+
+
+class CorrectVolumeNode(Edit):
+    """An edit that replaces a misspelt node in the node affinity of a PersistentVolume."""
+
+    code: ClassVar[str] = "correct-volume-node"
+    cost: ClassVar[Cost] = Cost.REPAIRED
+    volume: str
+    wrong: str
+    right: str
+
+    @property
+    def corrects(self) -> bool:
+        return True
+
+    @property
+    def message(self) -> str:
+        objects = f"PersistentVolume {self.volume} and its claim"
+        return f"recreate {objects} with {self.right} in the node affinity"
+
+    def rows(self, words: Wording) -> Iterator[Row]:
+        yield volume_affinity_diff(self.volume, (self.wrong,), self.right).row
+
+    def apply_to_cluster(self, cluster: ClusterView) -> ClusterView:
+        volume = cluster.snapshot.all(PersistentVolume)[self.volume]
+        correction = CorrectValue("node", self.wrong, self.right, r"nodeAffinity/.+/values/\d+")
+        patch = correction.operations(as_document(volume.spec), "")
+        return cluster.with_objects([replace(volume, spec=apply_patch(volume.spec, patch))])
+
+
+def volume_affinity_diff(volume: str, wrong: tuple[str, ...], right: str) -> Diff:
+    """Return the change of the values in a PersistentVolume's node affinity."""
+    path = "spec.nodeAffinity.required.nodeSelectorTerms[*].matchExpressions[*].values"
+    return field_diff(f"PersistentVolume {volume}", path, list(wrong), [right])

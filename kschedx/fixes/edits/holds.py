@@ -1,10 +1,12 @@
 """Edits that keep other pods out of the way of a rollout."""
 
+import shlex
 from collections.abc import Iterator
 from typing import ClassVar
 
+from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.workload import Scalable
 from kschedx.cluster.clock import format_roughly
@@ -13,8 +15,8 @@ from kschedx.cluster.names import relative_name, workload_name
 from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import (
     Owner,
-    controllers,
     ordinal,
+    template_owner,
     workload_kind,
 )
 from kschedx.cluster.references import ObjectIdentity
@@ -22,9 +24,12 @@ from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.scalers import scaler_of
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.gates import GATES
-from kschedx.fixes.commands import join_commands, kubectl
+from kschedx.fixes.commands import delete_command, join_commands, kubectl
+from kschedx.fixes.diffs import Diff, field_diff, source_row
 from kschedx.fixes.edits.edit import Cost, Edit, KeyedEdit, Step, Wording
 from kschedx.fixes.movable import work_seconds
+from kschedx.fixes.recreation import recreatable, still_waits
+from kschedx.fixes.stopping import scaler_edit
 
 
 class HoldPods(Edit):
@@ -55,57 +60,30 @@ class HoldPods(Edit):
     def describe(self, words: Wording) -> str:
         return f"{join_names(self._actions(words))} until the rollout is done"
 
-    def _holds(self, cluster: ClusterView) -> list[tuple[Pod, int]]:
-        """Return a pod of each workload, and by how many pods that shrinks."""
+    def _holds(self, cluster: ClusterView) -> list["_Hold"]:
         pods = map(cluster.snapshot.all(Pod).__getitem__, self.pods)
         one_each = {(pod.namespace, pod.metadata.controller or pod.name): pod for pod in pods}
-        return [
-            (
-                pod,
-                sum(not p.spec.node_name or p.key in self.running for p in replicas(pod, cluster)),
-            )
-            for pod in one_each.values()
-        ]
+        return [_Hold(pod, self.running, cluster) for pod in one_each.values()]
 
     def _actions(self, words: Wording) -> list[str]:
         """Return what the user does to hold back the pods, once for each of their workloads."""
-        actions = []
-        for pod, count in self._holds(words.cluster):
-            owner = pod.metadata.controller
-            if owner is None:
-                actions.append(f"remove pod {words.name(pod.key)}")
-            elif _is_job(pod):
-                actions.append(f"suspend Job {words.name(f'{pod.namespace}/{owner.name}')}")
-            else:
-                name = workload_name(pod, words.cluster.snapshot, words.namespace)
-                pods = format_count(count, "pod" if self.running else "Pending pod")
-                actions.append(f"scale {name} down by {pods}")
-        return list(dict.fromkeys(actions))
+        return list(dict.fromkeys(hold.action(words) for hold in self._holds(words.cluster)))
 
     def rows(self, words: Wording) -> Iterator[Row]:
-        for pod, _ in self._holds(words.cluster):
-            placed = [each for each in replicas(pod, words.cluster) if each.spec.node_name]
-            stopped = [each for each in placed if _is_job(pod) or each.key in self.running]
-            name = workload_name(pod, words.cluster.snapshot, words.namespace)
-            if stopped:
-                yield Row(
-                    Label.HARM, f"stops {format_count(len(stopped), 'running pod')} of {name}"
-                )
-            if stopped and len(stopped) == len(placed) and not _is_job(pod):
-                yield Row(Label.HARM, f"{name} is down until you scale it up again")
-            if seconds := max((work_seconds(each, words.cluster) for each in stopped), default=0):
-                yield Row(Label.HARM, f"loses {format_roughly(seconds)} of its work")
-        if any(_is_job(pod) for pod, _ in self._holds(words.cluster)):
-            yield Row(Label.NOTE, "afterwards, set suspend to false, or the Job never ends")
+        holds = self._holds(words.cluster)
+        yield from (row for hold in holds for row in hold.harm_rows(words))
+        yield from dict.fromkeys(row for hold in holds for row in hold.change(words.namespace).rows)
         yield Row(Label.ASK, agree(len(self._actions(words)), "its owner", "their owners"))
 
     def step(self, pod: Pod, cluster: ClusterView) -> Step:
-        """Return the step, with a command unless something would bring one of the pods back."""
+        """Return the step. Its command holds the pods that nothing would bring back."""
         holds = self._holds(cluster)
-        if command := join_commands(_hold_command(*hold, cluster) for hold in holds):
+        changes = [hold.change(pod.namespace) for hold in holds]
+        if all(change.is_known for change in changes):
+            command = join_commands(change.command for change in changes if change.command)
             return Step(self.code, self.message, command=command)
         pending = "--field-selector=status.phase=Pending"
-        confirm = kubectl("get", "pods", "-n", holds[0][0].namespace, pending)
+        confirm = kubectl("get", "pods", "-n", holds[0].pod.namespace, pending)
         look_for = "none of these pods, as their owner may bring them back"
         return Step(self.code, self.message, confirm=confirm, look_for=look_for)
 
@@ -135,29 +113,106 @@ class HoldPods(Edit):
         return cluster.with_objects(pod.with_spec(scheduler_name="") for pod in waiting)
 
 
-def _is_job(pod: Pod) -> bool:
-    return workload_kind(pod.metadata.controller).runs_to_completion
+class _Change(Record):
+    """A command or an edit for git, with a note on how to take it back."""
+
+    command: str = ""
+    rows: tuple[Row, ...] = ()
+
+    @property
+    def is_known(self) -> bool:
+        return bool(self.command) or any(row.lines for row in self.rows)
 
 
-def _hold_command(pod: Pod, count: int, cluster: ClusterView) -> str:
-    """Return the command that removes so many pods of the pod's workload; empty if it is undone."""
-    owner, snapshot = pod.metadata.controller, cluster.snapshot
-    item = next(reversed([*controllers(pod, snapshot)]), None) or pod
-    source = managed_by(item, snapshot)
-    is_queued = any(gate.queue_label in item.metadata.labels for gate in GATES.values())
-    if is_queued or operator_of_pod(pod, snapshot) or (source and source.reverts):
-        return ""
-    if owner is None:
-        return ""  # its manifest would be lost
-    if _is_job(pod):
-        patch = '{"spec":{"suspend":true}}'
-        return kubectl("patch", f"job/{owner.name}", "-n", pod.namespace, "-p", patch)
-    if not isinstance(item, Scalable) or item.metadata.controller:
-        return ""
-    if scaler_of(ObjectIdentity.of(item), snapshot):
-        return ""
-    target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
-    return kubectl("scale", *target, f"--replicas={max(0, item.replicas - count)}")
+class _Hold(Record):
+    """The part of a hold that concerns the workload of one pod."""
+
+    pod: Pod
+    running: tuple[str, ...]
+    cluster: ClusterView
+
+    @property
+    def _item(self) -> Object:
+        return template_owner(self.pod, self.cluster.snapshot) or self.pod
+
+    @property
+    def _job(self) -> str:
+        """The name of the pod's Job; empty if it has none."""
+        owner = self.pod.metadata.controller
+        return owner.name if owner and workload_kind(owner).runs_to_completion else ""
+
+    @property
+    def _count(self) -> int:
+        """The number of pods by which the workload shrinks."""
+        pods = replicas(self.pod, self.cluster)
+        return sum(not each.spec.node_name or each.key in self.running for each in pods)
+
+    def action(self, words: Wording) -> str:
+        pod, item = self.pod, self._item
+        if pod.metadata.controller is None:
+            return f"remove pod {words.name(pod.key)}"
+        if self._job:
+            return f"suspend Job {words.name(f'{pod.namespace}/{self._job}')}"
+        name = workload_name(pod, self.cluster.snapshot, words.namespace)
+        if not isinstance(item, Scalable):
+            return f"scale {name} down by {format_count(self._count, 'pod')}"
+        fewer = format_count(max(0, item.replicas - self._count), "replica")
+        return f"scale {name} from {item.replicas} to {fewer}"
+
+    def harm_rows(self, words: Wording) -> Iterator[Row]:
+        if self.pod.metadata.controller is None:
+            return
+        placed = [each for each in replicas(self.pod, self.cluster) if each.spec.node_name]
+        stopped = [each for each in placed if self._job or each.key in self.running]
+        name = workload_name(self.pod, self.cluster.snapshot, words.namespace)
+        if stopped:
+            yield Row(Label.HARM, f"stops {format_count(len(stopped), 'running pod')} of {name}")
+        if stopped and len(stopped) == len(placed) and not self._job:
+            yield Row(Label.HARM, f"{name} is down until you scale it up again")
+        if seconds := max((work_seconds(each, self.cluster) for each in stopped), default=0):
+            yield Row(Label.HARM, f"loses {format_roughly(seconds)} of its work")
+
+    def change(self, namespace: str) -> _Change:
+        """Return how to remove the pods; nothing if a queue or an operator would undo that."""
+        pod, item, snapshot = self.pod, self._item, self.cluster.snapshot
+        name = workload_name(pod, snapshot, namespace)
+        is_queued = any(gate.queue_label in item.metadata.labels for gate in GATES.values())
+        if is_queued or operator_of_pod(pod, snapshot):
+            return _Change()
+        if pod.metadata.controller is None:
+            return self._removal()
+        if self._job:
+            patch = '{"spec":{"suspend":true}}'
+            command = kubectl("patch", f"job/{self._job}", "-n", pod.namespace, "-p", patch)
+            diff = field_diff(name, "spec.suspend", None, after=True)
+            return self._lasting(command, diff, "set suspend to false, or the Job never ends")
+        if not isinstance(item, Scalable) or item.metadata.controller:
+            return _Change()
+        fewer = max(0, item.replicas - self._count)
+        if scaler := scaler_of(ObjectIdentity.of(item), snapshot):  # its limits cannot be 0
+            return _Change("", scaler_edit(scaler, fewer, snapshot)[1] if fewer else ())
+        target = f"{item.kind.lower()}/{item.name}", "-n", item.namespace
+        command = kubectl("scale", *target, f"--replicas={fewer}")
+        diff = field_diff(name, "spec.replicas", item.replicas, fewer)
+        return self._lasting(command, diff, f"scale {item.name} back to {item.replicas}")
+
+    def _lasting(self, command: str, diff: Diff, afterwards: str) -> _Change:
+        note = Row(Label.NOTE, f"afterwards, {afterwards}")
+        source = managed_by(self._item, self.cluster.snapshot)
+        if source and source.reverts:
+            return _Change("", (note, source_row(source), diff.row))
+        return _Change(command, (note,))
+
+    def _removal(self) -> _Change:
+        """Save and delete a bare pod. A second run stops before it would empty the file."""
+        pod, snapshot = self.pod, self.cluster.snapshot
+        source, file = managed_by(pod, snapshot), f"saved-{pod.namespace}.{pod.name}.json"
+        if not recreatable(ObjectIdentity.of(pod), pod, snapshot) or (source and source.reverts):
+            return _Change()
+        save = kubectl("get", "pod", pod.name, "-n", pod.namespace, "-o", "json")
+        steps = still_waits(pod), f"{save} > {shlex.quote(file)}", delete_command([pod.key])
+        note = Row(Label.NOTE, f"afterwards, create it again from {file}")
+        return _Change(join_commands(steps), (note,)) if "/" not in file else _Change()
 
 
 def replicas(pod: Pod, cluster: ClusterView) -> Iterator[Pod]:
@@ -177,6 +232,13 @@ class HoldNewPods(KeyedEdit):
     cost: ClassVar[Cost] = Cost.REPAIRED
     like: Owner
     """The workload that must not create pods."""
+
+    @property
+    def needs_no_command(self) -> bool:
+        return True
+
+    def rows(self, words: Wording) -> Iterator[Row]:
+        yield Row(Label.ASK, "its owner, not to restart, change or scale it meanwhile")
 
     def message_in(self, namespace: str) -> str:
         name = relative_name(f"{self.like.namespace}/{self.like.name}", namespace)

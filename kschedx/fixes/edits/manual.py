@@ -99,7 +99,7 @@ class ManualStep(Edit):
         return replace(self, until=until, command=command)
 
     @property
-    def only_looks(self) -> bool:
+    def needs_no_command(self) -> bool:
         """Whether the step waits or reads, and promises nothing."""
         return not self.changes and (self.approach is Approach.WAIT or not self.result)
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from kschedx.api.record import replace
 from kschedx.api.similar import nearest_first
 from kschedx.api.words import join_names
 from kschedx.cluster.needs import NeedKind
@@ -36,7 +37,7 @@ class Unschedulable(CheckRule):
         if context.kueue is not None:
             yield from context.kueue.without_nodes(self.code)
         yield from self._too_many_pods(context.new_pods)
-        yield from self._pods_with_node_name(context.new_pods.applied)
+        yield from self._pods_with_node_name(context.new_pods)
         yield from self._pods_without_volume(context.new_pods.applied)
         yield from self._waiting_jobs(context.volcano_jobs)
 
@@ -54,12 +55,12 @@ class Unschedulable(CheckRule):
                     amount=excess,
                 )
 
-    def _pods_with_node_name(self, applied: Applied) -> Iterator[Finding]:
+    def _pods_with_node_name(self, new_pods: NewPods) -> Iterator[Finding]:
         """Report pods that cannot start on the node named in their spec.nodeName.
 
         Either the node does not exist, or its kubelet rejects the pod.
         """
-        nodes = applied.world.cluster.nodes
+        applied, nodes = new_pods.applied, new_pods.applied.world.cluster.nodes
         for target in applied.new_or_scaled:
             for live in applied.pods(target):
                 if not live.node or live.ready or live.terminal:
@@ -75,9 +76,10 @@ class Unschedulable(CheckRule):
                 pod = "" if target.is_bare_pod else "a pod of "
                 headline = f"{pod}{target.shown} would not start on the node that it names"
                 field = suspects.in_pod("nodeName")
-                yield Finding(
+                found = Finding(
                     self.code, target.shown, headline, why, tuple(rows), suspects=(field,)
                 )
+                yield replace(found, fixes=new_pods.node_name_fixes(target, live))
                 break
 
     def _pods_without_volume(self, applied: Applied) -> Iterator[Finding]:

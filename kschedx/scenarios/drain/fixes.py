@@ -25,6 +25,7 @@ from kschedx.scenarios.drain.kubectl import (
     UnevictedPod,
 )
 from kschedx.scenarios.drain.local_data import waits_for_return
+from kschedx.scenarios.drain.lost_pods import lost_pod_fixes
 from kschedx.scenarios.drain.maintenance import (
     Maintenance,
     SimulatedMaintenance,
@@ -50,6 +51,8 @@ from kschedx.simulate.outcome import DrainEndState
 _MAX_DEPTH: Final = 5
 """Maximum number of remedies, such as adding a node, that one fix for a drain combines."""
 MAX_FIXES: Final = 3
+MAX_NODES_OF_SMALL_DRAIN: Final = 10
+"""A larger drain is simulated only in its worst order of events, and gets fewer searches."""
 _LONG_SECONDS: Final = 120
 """A fix states a longer duration only if it can say where the time comes from."""
 
@@ -77,7 +80,23 @@ def drain_fixes(
     shown = Fixes(fixes.items[:MAX_FIXES])
     items = advise(shown, live.pod, before.cluster, namespace="", baseline=baseline).items
     items = tuple(with_node_steps(_with_manual_steps_first(f), simulated) for f in items)
-    return replace(fixes, items=items, avoid=fixes.avoid[:MAX_FIXES])
+    if items and remedies is REMEDIES:
+        items = *_with_room_first(items[0], problem, anyway), *items
+    return replace(fixes, items=items[:MAX_FIXES], avoid=fixes.avoid[:MAX_FIXES])
+
+
+def _with_room_first(fix: Fix, problem: "_DrainProblem", anyway: DrainEndState) -> tuple[Fix, ...]:
+    """Return the fix with room for the pods that it leaves Pending.
+
+    That is worth a search if a workload is down, or if the fix only adds kubectl's options.
+    """
+    after = problem.runs[fix.edits]
+    run, is_small = describe(after), len(after.maintenance.nodes) <= MAX_NODES_OF_SMALL_DRAIN
+    only_options = is_small and problem.is_refused and fix.codes == (AddDrainOptions.code,)
+    has_outage = any(each.pending and not each.after for each in run.losing)
+    if AddNode.code in fix.codes or not (only_options or has_outage):
+        return ()
+    return lost_pod_fixes(after, run, fix, anyway, problem.stuck.world.initial)[: MAX_FIXES - 1]
 
 
 def with_last_resort(
@@ -157,7 +176,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
         self.stuck = stuck
         self.blocking = tuple(blocking)
         self._remedies = remedies
-        self._is_refused = stuck.blocked[0].why in NEEDED_OPTION
+        self.is_refused = stuck.blocked[0].why in NEEDED_OPTION
         """Whether kubectl lacks an option. What the budgets need only shows once it has that."""
         self.protected = {
             str(stuck.world.store.workload_of(each.pod))
@@ -166,12 +185,12 @@ class _DrainProblem(FixProblem[DrainTrial]):
         }
         """The workloads whose budgets stop the drain, unless any drain must take them down."""
         self._working: list[frozenset[object]] = []
-        self._runs: dict[tuple[Edit, ...], SimulatedMaintenance] = {}
+        self.runs: dict[tuple[Edit, ...], SimulatedMaintenance] = {}
         self._rooms: dict[object, list[Edits]] = {}
 
     def trials(self) -> Iterator[DrainTrial]:
         for empty in self._empty_trials():
-            others = () if self._is_refused else self.blocking
+            others = () if self.is_refused else self.blocking
             trial = self._extend_for_all(empty, self.stuck, others)
             if trial and are_supported(trial.edits, self.stuck.maintenance.snapshot):
                 yield trial
@@ -188,12 +207,12 @@ class _DrainProblem(FixProblem[DrainTrial]):
                 yield replace(empty, only=every - {edit})
 
     def replay(self, trial: DrainTrial) -> Fix | DrainTrial | None:
-        if trial.edits not in self._runs:
-            self._runs[trial.edits] = self._simulate(trial.plan)
-        simulated = self._runs[trial.edits]
+        if trial.edits not in self.runs:
+            self.runs[trial.edits] = self._simulate(trial.plan)
+        simulated = self.runs[trial.edits]
         if _is_stuck(simulated):
             last = trial.depth + 1 == _MAX_DEPTH
-            at_start = self.blocking if self._is_refused and not trial.depth else ()
+            at_start = self.blocking if self.is_refused and not trial.depth else ()
             others = *simulated.blocked, *at_start
             return None if last else self._extend_for_all(trial, simulated, others)
         # Without its preferred remedy, a trial only repeats what the first one has tried.

@@ -20,8 +20,10 @@ from kschedx.scenarios.drain.maintenance import Maintenance, SimulatedMaintenanc
 from kschedx.scenarios.drain.report import DrainRun
 from kschedx.scenarios.more_room import Ending, MoreRoom
 from kschedx.scenarios.pending_pod import evidence_of
+from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.outcome import DrainEndState
+from kschedx.simulate.webhook_endpoints import EndpointRefusal
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -37,6 +39,8 @@ def refusal_fixes(simulated: SimulatedMaintenance, owners: Iterable[Owner]) -> I
         changed = replace(plan, snapshot=snapshot, first=(item,))
         return changed.simulate(simulated.choices.repeat()).world
 
+    # The webhook's own pod needs the fix then.
+    owners = (o for o in owners if not isinstance(simulated.world.refusal_of(o), EndpointRefusal))
     for number, owner in enumerate(islice(owners, _MAX_REFUSED)):
         from kschedx.scenarios.refused import RefusalProblem
 
@@ -51,11 +55,12 @@ def lost_pod_fixes(
     run: DrainRun,
     then: Fix | None = None,
     anyway: DrainEndState | None = None,
+    before: InitialState | None = None,
 ) -> tuple[Fix, ...]:
     """Return fixes for a drain that leaves the replacements of evicted pods Pending.
 
     Each fix is checked by simulating the drain again. If the drain got that far only with the fix
-    `then`, each ends with its steps, and `anyway` is the end state without that.
+    `then`, each ends with its steps, and `before` and `anyway` are the states without it.
     """
     waiting = {each.workload for each in run.losing if each.pending}
     evicted = [
@@ -67,13 +72,13 @@ def lost_pod_fixes(
     ]
     if not evicted:
         return ()
-    live, before, plan = evicted[0], simulated.world.initial, simulated.maintenance
+    live, before, plan = evicted[0], before or simulated.world.initial, simulated.maintenance
     fixes, room = [], room_for_drain(simulated, plan)
     tried = HonorTaints.for_all(live.pod.spec), room.find_moves(at_any_price=False), room.find()
     for edits in (each for each in tried if each and are_supported(each, plan.snapshot)):
         changed = with_node_edits(plan, edits)
         if isinstance(edits[0], HonorTaints) and (item := rollable_owner(live.pod, plan.snapshot)):
-            changed = replace(plan, first=(apply_to_workload(edits, item),))
+            changed = replace(plan, first=(*plan.first, apply_to_workload(edits, item)))
         after = changed.simulate(simulated.choices.repeat())
         end_state = (result := describe(after)).end_state
         if end_state.completes and not any(

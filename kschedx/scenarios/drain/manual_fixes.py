@@ -43,6 +43,9 @@ def with_first_step(simulated: SimulatedMaintenance, fixes: tuple[Fix, ...]) -> 
     has_fix = any(fix.replayed and fix.cost <= Cost.NODE_ADDED for fix in fixes)
     advice = map(Fix.of_manual_step, islice(_first_steps(simulated, has_fix=has_fix), 1))
     free = [fix for fix in fixes if fix.cost <= Cost.REPAIRED]
+    if free:  # the same fix with room for the pods that it leaves Pending stays before it
+        before = fixes[: fixes.index(free[0])]
+        free[:0] = (fix for fix in before if set(free[0].edits) < set(fix.edits))
     # Nothing shows that an unknown operator ever lifts its budget, so those steps come last.
     last = map(Fix.of_manual_step, unknown_owner_steps(simulated))
     return (*free, *advice, *(fix for fix in fixes if fix not in free), *last)

@@ -21,7 +21,13 @@ from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.scenarios.drain.report import DrainOutcome, DrainRun, DrainSummary
 from kschedx.scenarios.drain.risks import Blockers
 from kschedx.scenarios.drain.webhooks import webhook_names
-from kschedx.scenarios.summary import ENDLESS, new_victim_rows, preemption_harm, undecided
+from kschedx.scenarios.summary import (
+    ENDLESS,
+    new_victim_rows,
+    preemption_harm,
+    undecided,
+    webhook_rows,
+)
 from kschedx.simulate.outcome import BARE_POD, DrainEndState, LastingLoss, Outcome
 
 _MAX_BUDGETS: Final = 8
@@ -50,10 +56,16 @@ class DrainSummarizer(Record, dict=True):
             summary = self._by_force()
         else:
             summary = self._completes()
+        if self.outcome.finding or self.outcome is DrainOutcome.NOT_CHECKED:
+            so_far = {each.workload for each in run.end_state.workloads if not each.ready_after}
+            losses = (each for each in self.harmed if each.workload in so_far)
+            is_sure = self.outcome is DrainOutcome.STUCK
+            summary = summary.with_outage(losses, self._words, is_sure=is_sure)
         return summary.with_rows(
             *self._why_lost(summary),
             *eviction_rows(run.preemption, self._words, Label.PREEMPTION),
             *new_victim_rows(simulated.own_events, simulated.world),
+            *webhook_rows(simulated.world),
             *self._usual_harm(),
             *self._further_rows(),
             *side_effects.operator_rows(simulated),

@@ -1,4 +1,4 @@
-"""The search for fixes for a rollout that completes, but leaves preempted pods without a node."""
+"""The search for fixes for a rollout that leaves preempted pods without a node."""
 
 from collections.abc import Iterator
 
@@ -23,6 +23,20 @@ def fixes_for_harm(rollout: StuckRollout) -> RolloutFixes:
     fixes = search(problem, SearchLimits(max_per_kind=1))
     fixes = problem.advise(replace(fixes, avoid=()), rollout.pod, rollout.cluster)
     return problem.with_runs(fixes)
+
+
+def with_fix_for_outage(found: RolloutFixes, rollout: StuckRollout) -> RolloutFixes:
+    """Put a fix first that spares the other workloads, if one stays down with the present first."""
+    after = found.runs[0] if found.runs else rollout.run
+    if not any(each.is_outage for each in after.end_state.lasting_losses):
+        return found
+    spares = fixes_for_harm(rollout)
+    if not spares.items:
+        return found
+    pairs = zip(found.items, found.runs, strict=False)  # a manual step has no run
+    kept = [pair for pair in pairs if pair[0].codes != spares.items[0].codes]
+    items, runs = zip((spares.items[0], spares.runs[0]), *kept, strict=True)
+    return replace(found, items=items, runs=runs)
 
 
 class _HarmProblem(RolloutFixProblem):
@@ -56,6 +70,8 @@ class _HarmProblem(RolloutFixProblem):
                     yield LowerRequest(name, now, before, new.name)
 
     def _pending_pod(self, after: StuckRollout) -> Evidence | None:
+        if after.run.outcome.stops:
+            return super()._pending_pod(after)
         world = after.worst.world
         pods = (world.store.pods[key] for key in after.run.displaced)
         return next((evidence_of(world, live) for live in pods), None)

@@ -17,7 +17,14 @@ from kschedx.fixes.prices import Dip
 from kschedx.scenarios.pods import name_pods
 from kschedx.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.scenarios.rollout.report import NewPod, RolloutOutcome, RolloutRun
-from kschedx.scenarios.summary import ENDLESS, Summary, new_victim_rows, preemption_harm, undecided
+from kschedx.scenarios.summary import (
+    ENDLESS,
+    Summary,
+    new_victim_rows,
+    preemption_harm,
+    undecided,
+    webhook_rows,
+)
 from kschedx.simulate.rollout import SimulatedRollout, waits_for_deletion
 from kschedx.snapshot.admission.admit import Admission
 
@@ -50,7 +57,11 @@ class RolloutSummarizer(Record, dict=True):
         else:
             summary = self._completes()
         summary = summary.with_harm(*self._unexpected_harm(), *harm_of_change)
-        if self.outcome is RolloutOutcome.COMPLETES and self._needs_deletions:
+        if self.outcome is not RolloutOutcome.COMPLETES:
+            is_sure = self.outcome in (RolloutOutcome.DEADLOCK, RolloutOutcome.HELD)
+            losses = self.run.end_state.lasting_losses
+            summary = summary.with_outage(losses, self._words, is_sure=is_sure)
+        elif self._needs_deletions:
             cause = "only if somebody deletes the old pods one by one (strategy OnDelete)"
             summary = replace(summary, cause=", and ".join(filter(None, (cause, summary.cause))))
         return summary.with_rows(*self._other_harm(), *self._method_rows(), *self._doubts())
@@ -183,6 +194,7 @@ class RolloutSummarizer(Record, dict=True):
         rollout, stuck = self.rollout, self.rollout.stuck_pod
         yield from eviction_rows(self.run.end_state, self._words, Label.PREEMPTION)
         yield from new_victim_rows(rollout.own_events, rollout.world, self._words.namespace)
+        yield from webhook_rows(rollout.world)
         if self._dip and self._dip.lowest and not self.replicas_drop:  # that drop is deeper
             yield self._dip.row
         is_pending = self.outcome.stops and stuck is not None and not stuck.node

@@ -145,8 +145,8 @@ def test_no_profile_is_advised_for_a_pod_that_fargate_cannot_run() -> None:
     key = "eks.amazonaws.com/compute-type"
     only = node(labels={key: "fargate"}, taints=[{**TAINT, "key": key, "value": "fargate"}])
 
-    assert "Make a Fargate profile" in told(only, pod())
-    assert "Make a Fargate profile" not in told(only, pod(spec={"hostNetwork": True}))
+    assert "Create a Fargate profile" in told(only, pod())
+    assert "Create a Fargate profile" not in told(only, pod(spec={"hostNetwork": True}))
 
 
 def ready_since(at: str, name: str = "n1", **labels: str) -> Node:

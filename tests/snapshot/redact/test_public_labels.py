@@ -127,6 +127,7 @@ NOT_KEPT = {
         ("OF_MACHINES", "SET_LABEL", "PoolOptions.options", "PoolOptions.own_resources"),
         "only for commands, which redacted names make useless",
     ),
+    "MINIKUBE_PROFILE": "its value is a name of the user's",
     "RoleLabels.key": "patterns",
     "KubeBased.ignored_resources": "resources, which are kept as such",
     **dict.fromkeys(("VALUE_KEYS", "VALUE_KEYS[]"), "keys of Helm values, which are no labels"),

@@ -106,7 +106,7 @@ class OwnNodeDown(PlacedDiagnosis):
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         is_missing = self.pinned and self.ready == "Gone"
-        if is_missing and (meant := meant_node(self.node, evidence, by_label=False)):
+        if is_missing and (meant := meant_node(self.node, evidence.cluster, by_label=False)):
             yield (CorrectValue("nodeName", self.node, meant),)
         if self.pinned:
             yield (DropNodeName(self.node),)

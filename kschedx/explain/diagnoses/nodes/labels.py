@@ -512,7 +512,7 @@ class NamedNodeMissing(Diagnosis):
 
     def edits(self, evidence: Evidence) -> Iterator[Edits]:
         for name in () if self.left_over else self.names:
-            if meant := meant_node(name, evidence, by_label=self.by_label):
+            if meant := meant_node(name, evidence.cluster, by_label=self.by_label):
                 yield (CorrectValue("node", name, meant, _NODE_PLACES),)
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:

@@ -5,6 +5,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.similar import meant_name, near_names
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.placement import HOSTNAME
+from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import POOL_KEY
 from kschedx.ecosystem.node_kinds import POOL_LABELS
@@ -12,15 +13,15 @@ from kschedx.engine.causes.placement import FailedRequirement
 from kschedx.explain.evidence import Evidence
 
 
-def meant_node(name: str, evidence: Evidence, *, by_label: bool = True) -> str:
+def meant_node(name: str, cluster: ClusterView, *, by_label: bool = True) -> str:
     """Return the hostname or the name of the node that `name` misspells; empty if there is none.
 
     One of the two may lack the domain. Clouds end a pool's names in random letters, so a name that
     differs from several only there belongs to a node that is gone.
     """
-    nodes = evidence.cluster.nodes.values()
+    nodes = cluster.nodes.values()
     names = [node.labels.get(HOSTNAME, "") if by_label else node.name for node in nodes]
-    pods = evidence.snapshot.all(Pod).values()
+    pods = cluster.snapshot.all(Pod).values()
     if any(pod.spec.node_name == name and not pod.pending for pod in pods):
         return ""
     host, pool = name.partition(".")[0], name.rpartition("-")[0]

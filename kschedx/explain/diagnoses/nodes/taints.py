@@ -1,7 +1,6 @@
 """The diagnoses for permanent taints that keep a pod off the nodes."""
 
 from collections.abc import Iterator
-from functools import partial
 from itertools import islice, product
 from typing import Final, Self
 
@@ -21,9 +20,11 @@ from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.traces import AlikeNodes
+from kschedx.explain.diagnoses.common_steps import recreate_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.labels import rule_row
 from kschedx.explain.diagnoses.nodes.state import all_left
+from kschedx.explain.diagnoses.own_spec import metadata_diff
 from kschedx.explain.diagnoses.scheduler.other_schedulers import unsupported_by_fargate
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import NodeGroup, Stage
@@ -38,7 +39,7 @@ from kschedx.fixes.edits.edit import Approach, Edit, Edits
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import RemoveTaint
 from kschedx.fixes.edits.placement import AddToleration
-from kschedx.fixes.new_pools import with_first_node_group
+from kschedx.fixes.fargate import with_first_node_group, with_profile
 
 _MAX_TAINT_ROWS: Final = 3
 _EMPTY: Final = '""'
@@ -179,7 +180,8 @@ class FargateOnly(Diagnosis):
         return None  # the pod gets a node of its own
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
-        yield from fargate_steps(evidence)
+        if not any(unsupported_by_fargate(evidence)):
+            yield with_profile(_profile_step(evidence), evidence.pod.namespace, evidence.cluster)
         step = ManualStep(
             "Add a node group of EC2 instances",
             result="the pod can run there",
@@ -187,36 +189,29 @@ class FargateOnly(Diagnosis):
         ).with_check(
             checks.get("nodes", look_for="a new node whose name does not begin with fargate")
         )
-        node = next(iter(evidence.cluster.nodes.values())).node
-        yield with_first_node_group(step, node, evidence.snapshot)
+        yield with_first_node_group(step, evidence.cluster)
 
 
-def fargate_steps(evidence: Evidence) -> Iterator[ManualStep]:
-    """Yield advice on how to get the pod onto Fargate, unless Fargate cannot run it."""
+def _profile_step(evidence: Evidence) -> ManualStep:
+    """Return the advice to create a profile, with what gets the pod onto Fargate afterwards."""
     pod, owner = evidence.pod, rollable_owner(evidence.pod, evidence.snapshot)
-    if any(unsupported_by_fargate(evidence)):
-        return
-    profile = f"Make a Fargate profile match namespace {pod.namespace} and the pod's labels"
-    step = partial(
-        ManualStep,
-        result="new pods run on Fargate",
-        confirm=kubectl("get", "pods", "-n", pod.namespace, "--show-labels"),
-        look_for="the labels for the profile's selector",
-    )
+    profile = f"Create a Fargate profile for namespace {pod.namespace} if none matches"
+    result = "new pods run on Fargate"
     if _opts_out(pod):
         action = f"{profile}, then remove the annotation {FARGATE_OPT_OUT[0]} from its template"
-        yield step(action)
-    elif not evidence.exists:
-        yield step(profile)
-    elif owner is not None and owner.replaces_waiting_pods and not is_custom_workload(owner.kind):
+        diff = metadata_diff(evidence, "annotations", FARGATE_OPT_OUT[0], None)
+        return ManualStep(action, diff=diff, result=result)
+    if not evidence.exists:
+        return ManualStep(profile, result=result)
+    if owner is not None and owner.replaces_waiting_pods and not is_custom_workload(owner.kind):
         name, item = f"{owner.kind} {owner.name}", f"{owner.kind.lower()}/{owner.name}"
-        yield step(
+        return ManualStep(
             f"{profile}, then restart {name}",
             (Row(Label.HARM, f"restarts all pods of {name}"),),
             kubectl("rollout", "restart", item, "-n", pod.namespace),
+            result=result,
         )
-    else:
-        yield step(f"{profile}, then recreate the pod")
+    return recreate_step(evidence, verb=f"{profile}, then delete", result=result)
 
 
 def _opts_out(pod: Pod) -> bool:

@@ -30,6 +30,7 @@ from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.fixes import checks
 from kschedx.fixes.checks import Check
 from kschedx.fixes.commands import kubectl
+from kschedx.fixes.diffs import field_diff
 from kschedx.fixes.edits.edit import Approach, Edit
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 
@@ -220,7 +221,10 @@ class GangIncomplete(Diagnosis):
             look_for="FailedCreate",
         )
         action = f"Create the group anew with minCount {self.pod_count}, if that is enough"
-        yield step(action, approach=Approach.GIVE_UP).with_check(
+        diff = field_diff(
+            f"The gang policy of {self.group}", "minCount", self.min_count, self.pod_count
+        )
+        yield step(action, approach=Approach.GIVE_UP, diff=diff).with_check(
             checks.get(*groups, "-o", "yaml", look_for="its manifest, to copy")
         )
 

@@ -34,7 +34,7 @@ from kschedx.ecosystem.schedulers import (
     Independent,
 )
 from kschedx.engine.causes.never_tried import SchedulerNotServed
-from kschedx.explain.diagnoses.common_steps import edit_step, events_step
+from kschedx.explain.diagnoses.common_steps import edit_step, events_step, recreate_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.foreign_rules import ForeignRule
 from kschedx.explain.diagnoses.own_spec import edit_diff, spec_check, with_lower_requests
@@ -59,6 +59,7 @@ from kschedx.fixes.edits.corrections import CorrectValue, UseDefaultScheduler
 from kschedx.fixes.edits.edit import Approach, Edits, PodEdit
 from kschedx.fixes.edits.manual import NO_FIX, ManualStep, reading_step
 from kschedx.fixes.edits.placement import DropHostPort, LeaveHostNetwork
+from kschedx.fixes.fargate import with_first_node_group, with_profile
 
 
 class FargateRefuses(Diagnosis):
@@ -143,6 +144,9 @@ class FargateRefuses(Diagnosis):
                 step = with_lower_requests(step, most, evidence)
             elif edits := [*_off_the_host(evidence.pod, self.restrictions)]:
                 step = replace(step, diff=edit_diff(evidence, *edits))
+            elif self.restrictions == ("profile",):
+                step = replace(recreate_step(evidence, result=result), action=step.action)
+                step = with_profile(step, evidence.pod.namespace, evidence.cluster)
             else:
                 step = step.with_check(self._check(evidence))
             yield replace(step, approach=Approach.CORRECT if repairable else Approach.GIVE_UP)
@@ -206,11 +210,10 @@ def _ec2_step(evidence: Evidence) -> ManualStep:
     if SCHEDULER not in (rule.value for rule in evidence.template_differences.added):
         notes.append(Row(Label.NOTE, f"its manifest must not name {SCHEDULER}"))
     result = f"kube-scheduler tries the pod{' once it is recreated' if evidence.exists else ''}"
-    return ManualStep(
-        action, tuple(notes), result=result, approach=Approach.ADD_CAPACITY
-    ).with_check(
-        checks.pod_labels(evidence.pod.namespace, "the label that names the Fargate profile")
-    )
+    check = checks.pod_labels(evidence.pod.namespace, "the label that names the Fargate profile")
+    step = ManualStep(action, tuple(notes), result=result, approach=Approach.ADD_CAPACITY)
+    step = step.with_check(check)
+    return step if has_ec2 else with_first_node_group(step, evidence.cluster)
 
 
 class OtherScheduler(Diagnosis):

@@ -19,6 +19,7 @@ from kschedx.ecosystem.scheduler_advice import (
     TOO_LARGE_IF_PINNED,
     USUAL,
 )
+from kschedx.explain.diagnoses.own_spec import toleration_diff, with_lower_requests
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.reported.recorded import RecordedMessage, recorded_message
 from kschedx.fixes import checks
@@ -77,6 +78,10 @@ def _step(reason: str, recorded: RecordedMessage, evidence: Evidence) -> ManualS
     step = reading_step(action, command, look_for=usual.look_for)
     if not command:
         step = step.with_check(checks.warnings("", "those of the nodes and of an autoscaler"))
+    if taint := match.groupdict().get("taint"):
+        step = replace(step, diff=toleration_diff(evidence, taint))
+    elif not usual.only_reads and evidence.attempt.pod.spec_requests.get(resource):
+        step = with_lower_requests(step, {resource: None}, evidence)
     return step if usual.only_reads else replace(step, result="the pod may then get a node")
 
 

@@ -27,7 +27,9 @@ from kschedx.cluster.placement import BETA_ZONE, ZONE
 from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.actors import known_actor
+from kschedx.ecosystem.clouds import DRIVER_ADD_ONS, cloud_of
 from kschedx.ecosystem.event_phrases import Meaning
+from kschedx.ecosystem.node_kinds import MANAGED_LABELS
 from kschedx.ecosystem.start_failures import LASTING, PROVISIONING_ADVICE
 from kschedx.ecosystem.storage_drivers import BUILT_IN_SUCCESSORS, MIGRATED, is_csi_name
 from kschedx.explain.diagnoses.nodes.near_labels import label_values
@@ -48,10 +50,13 @@ from kschedx.explain.remark import Remark, remark
 from kschedx.explain.situation import Situation
 from kschedx.fixes import checks
 from kschedx.fixes.checks import Check
+from kschedx.fixes.cloud_pools import with_cloud_commands
 from kschedx.fixes.commands import kubectl
+from kschedx.fixes.diffs import Diff, field_diff
 from kschedx.fixes.edits.corrections import CorrectStorageClass
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import NO_FIX, ManualStep, reading_step
+from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 PRE_BIND: Final = 'running PreBind plugin "VolumeBinding"'
@@ -189,6 +194,10 @@ def install_driver(driver: str, evidence: Evidence, confirm: str = "") -> Manual
         return replace(step, action=action, notes=(instead,), approach=Approach.CORRECT)
     if is_installed(driver, evidence):
         return provisioner_step(f"Find out why the pods of the driver {driver} do not run")
+    cloud, add_on = DRIVER_ADD_ONS.get(driver, (None, ""))
+    managed = (n.node for n in evidence.cluster.nodes.values() if n.labels.keys() & MANAGED_LABELS)
+    if cloud is not None and cloud in map(cloud_of, managed):
+        return with_cloud_commands(step, cloud, (add_on,), evidence.cluster)
     hint = known_actor(NeedKind.VOLUME, driver).check
     return replace(step, notes=(Row(Label.NOTE, hint),)) if hint else step
 
@@ -299,7 +308,21 @@ class ProvisioningFailed(ClaimDiagnosis):
             yield replace(step, notes=(NO_FIX,))
         else:
             notes = (REMOVAL_LOSES_DATA,) if meaning is Meaning.QUOTA else ()
-            yield replace(step, notes=notes, result=GETS_VOLUME)
+            zone = _zone_without_node(failure, evidence)
+            diff = _zone_diff(class_of(self.item(evidence)), zone, evidence) if zone else None
+            yield replace(step, notes=notes, result=GETS_VOLUME, diff=diff)
+
+
+def _zone_diff(name: str, zone: str, evidence: Evidence) -> Diff:
+    """Return the change of a class to the nearest zone with nodes."""
+    other = next(iter(nearest_first(zone, _zones(evidence))), "ZONE")
+    item, owner = evidence.snapshot.get(StorageClass, name), f"StorageClass {name}"
+    if item is not None and item.allowed_topologies:
+        path = "allowedTopologies[*].matchLabelExpressions[*].values"
+        return field_diff(owner, path, [zone], [other])
+    original = (item and evidence.snapshot.original(item)) or {}
+    key = "zones" if value_at(original, "parameters.zones") == zone else "zone"
+    return field_diff(owner, f"parameters.{key}", zone, other)
 
 
 def _zones(evidence: Evidence) -> set[str]:

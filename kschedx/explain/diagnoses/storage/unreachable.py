@@ -39,9 +39,9 @@ from kschedx.explain.rejections.funnel_rows import obstacle
 from kschedx.explain.remark import NAMED_OBJECTS, Remark, remark
 from kschedx.fixes import checks
 from kschedx.fixes.commands import kubectl
-from kschedx.fixes.diffs import Diff, field_diff
 from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.fixes.edits.edit import Approach, Edit, Edits
+from kschedx.fixes.edits.corrections import CorrectVolumeNode, volume_affinity_diff
+from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 
 
@@ -88,11 +88,6 @@ class ClaimTiedToNode(ClaimDiagnosis):
             yield replace(step, approach=Approach.JOIN)
 
 
-def _affinity_diff(volume: str, wrong: tuple[str, ...], right: str) -> Diff:
-    path = "spec.nodeAffinity.required.nodeSelectorTerms[*].matchExpressions[*].values"
-    return field_diff(f"PersistentVolume {volume}", path, list(wrong), [right])
-
-
 class VolumeNodeGone(ClaimDiagnosis):
     """The pod's volume is on a disk of a node that is not in the cluster.
 
@@ -105,7 +100,6 @@ class VolumeNodeGone(ClaimDiagnosis):
         "pod, which loses the data. A new node does not help. If the name is wrong, recreate the "
         "volume."
     )
-    useless = (Edit,)
 
     volume: str
     nodes: tuple[str, ...]
@@ -156,10 +150,19 @@ class VolumeNodeGone(ClaimDiagnosis):
         if evidence.scale_up is not None and evidence.scale_up.node is not None:
             yield Row(Label.AUTOSCALER, f"{evidence.scale_up.autoscaler} would add a node in vain")
 
+    def edits(self, evidence: Evidence) -> Iterator[Edits]:
+        if self._may_be_misnamed(evidence) and (
+            meant := meant_node(self.nodes[0], evidence.cluster)
+        ):
+            yield (CorrectVolumeNode(self.volume, self.nodes[0], meant),)
+
+    def allows(self, edits: Edits) -> bool:
+        return isinstance(edits[0], CorrectVolumeNode)
+
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         names, result = few_names(self.nodes, "or"), "the pod can reach its volume"
         if self._may_be_misnamed(evidence):
-            meant = meant_node(self.nodes[0], evidence)
+            meant = meant_node(self.nodes[0], evidence.cluster)
             node = meant or "a real node"
             yield ManualStep(
                 f"Recreate PersistentVolume {self.volume} and its claim with {node} in the "
@@ -167,7 +170,8 @@ class VolumeNodeGone(ClaimDiagnosis):
                 (Row(Label.NOTE, "the volume's path must exist on that node"),),
                 confirm=kubectl("get", "nodes"),
                 look_for="the node that has the disk",
-                diff=_affinity_diff(self.volume, self.nodes, meant or "REAL_NODE"),
+                diff=volume_affinity_diff(self.volume, self.nodes, meant or "REAL_NODE"),
+                edits=next(self.edits(evidence), ()),
                 result=result,
                 approach=Approach.CORRECT,
             )
@@ -198,7 +202,7 @@ class VolumeNodeGone(ClaimDiagnosis):
             return False
         if any(pod.spec.node_name in self.nodes for pod in snapshot.all(Pod).values()):
             return False
-        if meant_node(self.nodes[0], evidence):
+        if meant_node(self.nodes[0], evidence.cluster):
             return True
         claim_age = evidence.seconds_since(claim.metadata.creation_timestamp)
         pod_age = evidence.seconds_since(evidence.pod.metadata.creation_timestamp)
@@ -307,7 +311,7 @@ class VolumeUnreachable(ClaimDiagnosis):
                 ),
                 confirm=kubectl("describe", "pv", self.volume),
                 look_for="its node affinity and its reclaim policy",
-                diff=_affinity_diff(self.volume, self.values, "RIGHT_VALUE")
+                diff=volume_affinity_diff(self.volume, self.values, "RIGHT_VALUE")
                 if self.values
                 else None,
                 result="a node can reach the volume",

@@ -13,6 +13,7 @@ from kschedx.api.words import agree, few_names, format_count
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.events import Reported
+from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
 from kschedx.cluster.names import object_name
 from kschedx.cluster.needs import RETRY_SECONDS, Need, NeedKind
 from kschedx.cluster.ownership import pods_in_namespace, workload_kind
@@ -370,6 +371,18 @@ class NoSecurityConstraint(NoSecurityPolicy):
         "Remove the fields that the message names, such as runAsUser, "
         "or let the pods' ServiceAccount use constraints that allow them"
     )
+
+    def completed(self, step: ManualStep, evidence: Evidence) -> ManualStep:
+        namespace, item = evidence.pod.namespace, subject_of(evidence).item
+        named = names_in(evidence.pod.spec, item, evidence.snapshot)[NO_SERVICE_ACCOUNT]
+        account = "SERVICE_ACCOUNT" if named is None else named or "default"
+        role = "--clusterrole=system:openshift:scc:SCC", f"--serviceaccount={namespace}:{account}"
+        command = kubectl("create", "rolebinding", f"{account}-scc", "-n", namespace, *role)
+        harm = Row(
+            Label.HARM, f"the command gives every pod of ServiceAccount {account} more rights"
+        )
+        step = replace(step, notes=(harm,), look_for="SCC: the strictest that allows the pods")
+        return step.after("until an administrator agrees that the pods need those fields", command)
 
 
 class QuotaExceeded(Refused):

@@ -21,6 +21,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.fixes import checks
 from kschedx.fixes.checks import Check
 from kschedx.fixes.commands import compact_json, join_commands, kubectl
+from kschedx.fixes.diffs import field_diff
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 
@@ -66,7 +67,9 @@ def webhook_steps(
     else:
         meanwhile = f"let it skip namespace {evidence.pod.namespace} or set its failurePolicy"
         action = f"{error.remedy}, or meanwhile {meanwhile} to Ignore"
-        yield _step(action, _BYPASS).with_check(check)
+        path = f"webhooks[{name or '*'}].failurePolicy"
+        diff = field_diff("Its configuration", path, "Fail", "Ignore")
+        yield _step(action, _BYPASS, diff=diff).with_check(check)
 
 
 def _by_configuration(webhooks: Sequence[ConfiguredWebhook]) -> dict[tuple[str, str], list[str]]:
