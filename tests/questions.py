@@ -76,7 +76,7 @@ def shared_work(name: str) -> Iterator[None]:
     def why_once(snapshot: Snapshot, question: WhyQuestion, *others: Any) -> WhyReport:
         reports, key = _reports_about(name), (question.with_fixes, question.all_fixes)
         if key not in reports:
-            reports[key] = why(snapshot, replace(question, only_shown_fixes=False), *others)
+            reports[key] = why(snapshot, replace(question, for_short_screen=False), *others)
         return reports[key]
 
     with shared_reading(), mock.patch("kschedx.answers.why.why", why_once):

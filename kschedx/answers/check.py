@@ -210,7 +210,7 @@ def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source
 def _batch_scheduler_notes(applied: Applied) -> Iterator[str]:
     """Yield a note for each batch scheduler that the pods in the manifests use."""
     for scheduler in applied.world.batch_schedulers:
-        pods = [live for key, live in applied.world.store.pods.items() if key in applied.by_pod]
+        pods = applied.world.store.pods.with_keys(applied.by_pod)
         names = {str(applied.by_pod[p.key].shown) for p in pods if scheduler.serves(p.view)}
         if names:
             yield (

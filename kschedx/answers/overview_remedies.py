@@ -95,6 +95,9 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
     stops_later = own and own.placed == len(pods) and not (own.best.reaches_goal or row.owners[1:])
     outcome = _simulate((), pods, replays) if own and not stops_later else None
     if outcome is None or (outlook := outlook_of(outcome)) is None:
+        if not first.diagnosis.rows:  # the short screen needs those of no other pod
+            pod = replays.snapshot.all(Pod)[first.pod.key]
+            first = replays.of(pod).explain(pod).explanation
         labels = Label.PREEMPTION, Label.THEN
         rows = (each for each in first.diagnosis.rows if each.label in labels)
         return Forecast(first.diagnosis.outlook, tuple(rows))

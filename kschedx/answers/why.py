@@ -49,6 +49,7 @@ from kschedx.explain.explanation import (
     explain,
     explain_briefly,
     outline_of,
+    with_summary,
 )
 from kschedx.explain.investigation import Investigation, investigate
 from kschedx.explain.replay import replay_on_node
@@ -93,8 +94,8 @@ class WhyQuestion(Record):
     """Whether to search for fixes. An overview has them only for its first rows."""
     all_fixes: bool = False
     """Whether to search for more than the first few fixes."""
-    only_shown_fixes: bool = False
-    """Whether the report is only for the short screen, which does not show every fix."""
+    for_short_screen: bool = False
+    """Whether the report is only for the short screen, which leaves out fixes and details."""
     spread: ParallelMap = map_sequentially
     """The function that computes the explanations of many pods, possibly in parallel."""
     on_settled: OnSettled[WhyReport] = ignore_unfinished
@@ -127,7 +128,7 @@ def why(
 
     def answer_for(target: str) -> WhyReport:
         # A row that stands for several workloads may show a later fix.
-        part = replace(unheard, target=target, selector=EVERYTHING, only_shown_fixes=False)
+        part = replace(unheard, target=target, selector=EVERYTHING, for_short_screen=False)
         return _answer(part, replays)
 
     return with_fixes(report, replays, answer_for)
@@ -203,13 +204,13 @@ def _why_target(question: WhyQuestion, replays: AllReplays) -> WhyReport:
         return replace(report, names_namespace=True)
     if isinstance(target, list):
         pods = [pod for each in target for pod in each.pods]
-        explainer = _Explainer(replays, replace(question, only_shown_fixes=False))
+        explainer = _Explainer(replays, replace(question, for_short_screen=False))
         report = explainer.with_fixes(_report(replays, explainer.explain_all(pods)))
         report, queued = replace(report, asked=str(target[0].owner), names_queued=True), target
     else:
         queued = admissions.of(_admitted(target, snapshot)) if admissions else []
         if queued:  # Kueue's part may lead the card, and renumbers the fixes
-            question = replace(question, only_shown_fixes=False, on_settled=ignore_unfinished)
+            question = replace(question, for_short_screen=False, on_settled=ignore_unfinished)
         report = _with_surroundings(_why_named(target, question, replays), target, replays)
         queued = queued if report.node is None else []
     if admissions is None or not queued:
@@ -428,6 +429,8 @@ class _Explainer(Record):
                 return Explained(replayed, outline, is_outline=True)
             leaders[group] = pod.key
             with_nodes = self.question.with_nodes
+            if self.question.for_short_screen and not (self.question.target or with_nodes):
+                return Explained(replayed, with_summary(outline, found, with_rows=False))
             return Explained(replayed, complete_outline(outline, found, with_nodes=with_nodes))
 
         # Simulations share the work limit, which other processes could not draw on.
@@ -454,7 +457,7 @@ class _Explainer(Record):
             return report
         # The numbers of a workload's own fixes follow those of all its pods.
         has_more = report.workload is not None and bool(report.workload.fixes.items)
-        only_shown = self.question.only_shown_fixes and not has_more
+        only_shown = self.question.for_short_screen and not has_more
 
         def search(explanation: Explanation) -> Explanation:
             if only_shown and explanation is not report.featured:

@@ -38,3 +38,14 @@ def cached_for_recent(build: Callable[[K], V], size: int) -> Callable[[K], V]:
         return known[1]
 
     return cached
+
+
+class LazyDict(dict[K, V]):
+    """A dict that computes and keeps a missing value when it is indexed."""
+
+    def __init__(self, compute: Callable[[K], V]) -> None:
+        self._compute = compute
+
+    def __missing__(self, key: K) -> V:
+        value = self[key] = self._compute(key)
+        return value

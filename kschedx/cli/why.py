@@ -140,7 +140,7 @@ def why(
         with_nodes=nodes or (output is PageFormat.HTML and target is not None),
         with_fixes=fix is not None or not (no_fixes or no_hints),
         all_fixes=all_fixes,
-        only_shown_fixes=output is PageFormat.TEXT and not (details or all_fixes or fix),
+        for_short_screen=output is PageFormat.TEXT and not (details or all_fixes or fix),
         spread=spread,
         on_settled=writer.on_settled(why_card, fix),
     )

@@ -42,7 +42,7 @@ class BudgetIndex:
         self._cache: dict[tuple[str, ...], list[str]] = {}
         self.pods: dict[str, list[str]] = {}
         """Keys of the pods that each budget covers, by the budget's key."""
-        for pod in pods:
+        for pod in pods if budgets else ():
             for key in self.of(pod):
                 self.pods.setdefault(key, []).append(pod.key)
 

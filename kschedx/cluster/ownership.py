@@ -210,14 +210,23 @@ def pods_in_namespace(snapshot: Snapshot, namespace: str) -> Sequence[Pod]:
     return _pod_index(snapshot.all(Pod)).in_namespace(namespace)
 
 
+@cached_for_last
+def keys_by_controller(pods: Mapping[str, Pod]) -> Mapping[Owner | None, Sequence[str]]:
+    """Group the keys of pods by their direct controller, which is None for bare pods."""
+    siblings = defaultdict[object, list[str]](list)
+    for key, pod in pods.items():  # the owners are then worked out once for each group
+        siblings[pod.metadata.namespace, pod.metadata.owner_references].append(key)
+    found: dict[Owner | None, list[str]] = {}
+    for keys in siblings.values():
+        found.setdefault(owner_of(pods[keys[0]].metadata), []).extend(keys)
+    return found
+
+
 def pods_by_owner(snapshot: Snapshot) -> Mapping[Owner | None, Sequence[Pod]]:
     """Group the snapshot's pods by workload. Pods without a controller have the key None."""
-    siblings = defaultdict[object, list[Pod]](list)
-    for pod in snapshot.all(Pod).values():  # the owners are then worked out once for each group
-        siblings[pod.metadata.namespace, pod.metadata.owner_references].append(pod)
     by_owner, by_label = defaultdict[Owner | None, list[Pod]](list), labelled_owners(snapshot)
-    for pods in siblings.values():
-        owner = owner_of(pods[0].metadata)
+    for owner, keys in keys_by_controller(snapshot.all(Pod)).items():
+        pods = list(map(snapshot.all(Pod).__getitem__, keys))
         by_owner[owner] += pods
         for pod in pods if by_label else ():
             if (named := labelled_owner(pod, snapshot)) and Owner.of(named) != owner:

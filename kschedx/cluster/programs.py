@@ -211,6 +211,7 @@ def programs_of(snapshot: Snapshot) -> list[Program]:
 
 
 @cached_for_last
+@cached_for_last
 def lasting_programs(snapshot: Snapshot) -> list[Program]:
     """Return the programs that keep running, unlike Jobs."""
     return [program for program in programs_of(snapshot) if not program.runs_once]

@@ -71,6 +71,8 @@ class ClusterView:
         This view must show the pods and nodes of its own snapshot, as one from `of` does.
         `pod_keys` are the keys of the changed pods, if the caller has them already.
         """
+        if snapshot is self.snapshot:
+            return self
         charge(Units.NODE_OR_POD_PASSED * len(snapshot.all(Pod)))
         pods, nodes = snapshot.all(Pod), snapshot.all(Node)
         names = set(self.snapshot.changed_keys(Node, snapshot))
@@ -310,8 +312,8 @@ class ClusterView:
             indexes = self.nodes, waiting, self._by_namespace
             new = ClusterView(self.snapshot, self.accounting, *indexes)
             return self._copy_cache_to(new, _NODE_CACHES)
-        charge(Units.CLUSTER_CHANGED)
-        changed = dict(self.nodes)
+        charge(Units.CLUSTER_CHANGED + len(self.nodes) // Units.NODES_COPIED_PER_UNIT)
+        changed = self.nodes.copy()
         by_namespace = dict(self._by_namespace)
         touched: dict[str, dict[str, Sequence[PodView]]] = {}
         for name, view in nodes.items():

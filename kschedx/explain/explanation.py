@@ -100,7 +100,7 @@ class ReportedDiagnosis(Record):
         return replace(self, rows=in_label_order((*self.rows, *rows)))
 
     @classmethod
-    def of(cls, found: Investigation) -> ReportedDiagnosis:
+    def of(cls, found: Investigation, *, with_rows: bool = True) -> ReportedDiagnosis:
         """Build the report of a diagnosis, with its leads and all of its sentences."""
         diagnosis, outlook = found.diagnosis, found.outlook
         return cls(
@@ -108,7 +108,7 @@ class ReportedDiagnosis(Record):
             diagnosis.state(found.evidence),
             found.reason,
             found.shared_reason,
-            found.rows,
+            found.rows if with_rows else (),
             (*([outlook.text] if outlook else ()), *old_pods_outlook(found.evidence)),
             {name: getattr(diagnosis, name) for name in diagnosis.__struct_fields__},
             found.leads,
@@ -428,17 +428,33 @@ def outline_of(found: Investigation) -> Explanation:
     )
 
 
+def with_summary(outline: Explanation, found: Investigation, *, with_rows: bool) -> Explanation:
+    """Add to the result of `outline_of` what an overview's short screen shows."""
+    # Not at the top: every report imports this module, and few of them need the table.
+    from kschedx.explain.diagnoses.table import all_remarks
+
+    evidence, diagnosis = found.evidence, ReportedDiagnosis.of(found, with_rows=with_rows)
+    remarks = all_remarks(evidence) if with_rows or evidence.attempt.unknown_fields else ()
+    outline = replace(outline, diagnosis=diagnosis, remarks=remarks)
+    if not evidence.replayed or evidence.situation in _IGNORED:
+        return outline
+    return replace(
+        outline,
+        pools=evidence.home.pools,
+        winners=evidence.attempt.winners,
+        agreement=evidence.agreement,
+        waiting_outcome=evidence.waiting_outcome,
+    )
+
+
 def complete_outline(
     outline: Explanation, found: Investigation, *, with_nodes: bool = False
 ) -> Explanation:
     """Add the sentences, the rows and the details to the result of `outline_of`."""
-    # Not at the top: every report imports this module, and few of them need the table.
-    from kschedx.explain.diagnoses.table import all_remarks
-
     evidence, diagnosis = found.evidence, found.diagnosis
     attempt, cluster, pod = evidence.attempt, evidence.cluster, evidence.pod
     situation, grouped = evidence.situation, outline.blockers
-    outline = replace(outline, diagnosis=ReportedDiagnosis.of(found), remarks=all_remarks(evidence))
+    outline = with_summary(outline, found, with_rows=True)
     if not evidence.replayed or situation in _IGNORED:
         return outline
     traces = traces_of_all(*_filter_results(evidence))
@@ -446,22 +462,18 @@ def complete_outline(
     is_real = pod.metadata.uid and not cluster.snapshot.has_what_if_changes
     return replace(
         outline,
-        pools=evidence.home.pools,
         usable=attempt.winners or evidence.funnel.left_nodes,
         funnel=funnel_rows(evidence),
         closest=ClosestNode.of(*short, evidence) if short is not None else None,
-        winners=attempt.winners,
         retry=attempt.retry if situation is Situation.FITS_NOW and is_real else "",
         shortfalls=() if attempt.winners else tuple(describe_shortfalls(grouped, evidence)),
         fragmentation=fragmentations(attempt, cluster) if situation in FITS_NO_NODE else (),
         scheduler_message="" if situation is Situation.SCHEDULER_NOT_SERVED else attempt.message,
-        agreement=evidence.agreement,
         nomination=evidence.nomination,
         not_modelled=attempt.not_modelled,
         otherwise=_explain_if_tried(evidence.if_tried, with_nodes=with_nodes),
         also_blocked=evidence.also_blocked,
         what_if=evidence.what_if,
-        waiting_outcome=evidence.waiting_outcome,
         requests=resource_requests(attempt.pod),
         nodes=node_results(traces, attempt.scores, attempt.pod, cluster) if with_nodes else (),
     )

@@ -32,7 +32,6 @@ from kschedx.cluster.scalers import scaler_of
 from kschedx.cluster.template_differences import node_rules
 from kschedx.ecosystem.change_effects import TakesEffect
 from kschedx.ecosystem.compared_operators import COMPARED, NOT_COMPARED
-from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.ecosystem.operators import (
     ANTI_AFFINITY,
     NODE_AFFINITY,
@@ -144,6 +143,7 @@ def with_deletion(places: list[Lasting], edits: Sequence[Edit], words: Wording) 
 def _is_refused(step: Step, item: Object, words: Wording) -> bool:
     if QUEUE_LABEL not in item.metadata.labels:
         return False
+    from kschedx.ecosystem.kueue_integrations import integration_of
     from kschedx.snapshot.admission.validation import refused_by_kueue
 
     after = apply_patch(item, step.patch) if integration_of(item.kind_name).keeps_pods else item

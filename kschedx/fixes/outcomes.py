@@ -34,6 +34,7 @@ class Outcomes:
         self.control_plane = control_plane
         self.cluster = cluster
         self._known: dict[_Key, Outcome | None] = {}
+        self._not_restarted: dict[_Key, Experiment] = {}
         self._at_best: dict[_Key, Outcome] = {}
         self._unwanted: dict[tuple[_Key, Wanted], Outcome] = {}
 
@@ -42,21 +43,32 @@ class Outcomes:
 
         An outcome that is not `wanted` may lack some of its harm, and must not be shown.
         """
+        key, outcome = _key(edits, pod), self._of_trial(edits, pod, wanted)
+        if outcome and (experiment := self._not_restarted.pop(key, None)):
+            with Allowance(SearchKind.ROLLOUT_OF_FIX):
+                self._known[key] = outcome = experiment.with_next_rollout(outcome)
+        return outcome
+
+    def _of_trial(self, edits: Edits, pod: Pod, wanted: Wanted) -> Outcome | None:
+        """Like `of`, but without the later restart, which only matters if the fix is shown."""
         key = _key(edits, pod)
         if key not in self._known and (key, wanted) not in self._unwanted:
             self._known[key] = None
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
-                self._known[key] = outcome = self.simulate(edits, pod, wanted)
+                experiment = self._experiment(edits, pod)
+                self._known[key] = outcome = _outcome(experiment, edits, wanted)
                 if not wanted.includes(outcome):
                     del self._known[key]
                     self._unwanted[key, wanted] = outcome
+                elif edits and experiment.item:
+                    self._not_restarted[key] = experiment
         return self._known.get(key) or self._unwanted.get((key, wanted))
 
-    def simulate(self, edits: Edits, pod: Pod, wanted: Wanted = Wanted.ANY) -> Outcome:
+    def simulate(self, edits: Edits, pod: Pod) -> Outcome:
         """Like `of`, for a diagnosis, which the work limit never cuts short."""
         experiment = self._experiment(edits, pod)
-        outcome = experiment.outcome(wanted, then_restart=bool(edits))
-        return with_moves(outcome, moved_pods(edits), experiment.before, held_pods(edits))
+        outcome = _outcome(experiment, edits, Wanted.ANY)
+        return experiment.with_next_rollout(outcome) if edits else outcome
 
     def at_best(self, edits: Edits, pod: Pod) -> Outcome | None:
         """Like `of`, but from one order of events, which rules out most trials of a search."""
@@ -106,13 +118,13 @@ class Outcomes:
 
         With `may_grow`, an autoscaler may add more nodes for the sake of a milder amount.
         """
-        edits, outcome = fix.edits, self.of(fix.edits, pod, wanted)
+        edits, outcome = fix.edits, self._of_trial(fix.edits, pod, wanted)
         # No amount is known to be enough for more pods than a simulation creates.
         most = max(MAX_PODS_PER_CONTROLLER, len(self.cluster.snapshot.all(Pod)))
         is_short = outcome and outcome.stop and outcome.wanted <= most
         if outcome and is_short and not (outcome.reaches_goal or outcome.not_checked):
             edits = tuple(edit.for_more(outcome.wanted - outcome.ready or 1) for edit in edits)
-        goal = outcome if edits == fix.edits else self.of(edits, pod, Wanted.REACHES_GOAL)
+        goal = outcome if edits == fix.edits else self._of_trial(edits, pod, Wanted.REACHES_GOAL)
         if goal is None or not goal.reaches_goal:
             return self.tested(fix, pod, wanted)
         # Nodes beside another edit may be needless, if an autoscaler then adds them.
@@ -123,7 +135,7 @@ class Outcomes:
             return self.tested(fix, pod)
 
         def is_enough(milder: Edits) -> bool:
-            other = self.of(milder, pod, Wanted.REACHES_GOAL)
+            other = self._of_trial(milder, pod, Wanted.REACHES_GOAL)
             if other is not None and (may_grow or has_nodes):
                 other = replace(other, added_nodes=())
             return goal.is_matched_by(other)
@@ -157,6 +169,11 @@ class Outcomes:
                 new = (each.with_spec(node_name=changed.spec.node_name) for each in new)
             cluster = cluster.with_objects([apply_all(edits, p, self.cluster)[0] for p in new])
         return with_new_nodes(replace(experiment, snapshot=cluster.snapshot, item=item), edits)
+
+
+def _outcome(experiment: Experiment, edits: Edits, wanted: Wanted) -> Outcome:
+    outcome = experiment.outcome(wanted)
+    return with_moves(outcome, moved_pods(edits), experiment.before, held_pods(edits))
 
 
 def with_new_nodes(experiment: Experiment, edits: Edits) -> Experiment:

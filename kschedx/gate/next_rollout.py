@@ -36,6 +36,7 @@ from kschedx.gate.targets import CHANGED, SAME, CheckTarget, strategy_of
 from kschedx.scenarios.pending_pod import pending_summary, with_autoscaler
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.scenarios.summary import Summary
+from kschedx.simulate.placing import any_node
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -194,9 +195,9 @@ def _why_no_extra_pod(applied: Applied, target: CheckTarget) -> Summary | None:
         if refusal is not None:
             return Summary(refusal_reason(refusal), tuple(refusal_rows(refusal)))
         if scheduler.serves(view):
-            attempt = scheduler.attempt(view, world.cluster, every_rule=False, dry_runs=False)
-            new_node = None if attempt.winners else scale_up_in(world, view.pod)
-            if attempt.winners or (new_node is not None and new_node.adds):
+            node = any_node(view, world.cluster, scheduler)
+            new_node = None if node else scale_up_in(world, view.pod)
+            if node or (new_node is not None and new_node.adds):
                 return None
             evidence = replace(plain_evidence(scheduler, view.pod, world.cluster), planned=True)
             return pending_summary(with_autoscaler(evidence, world), "one more pod")

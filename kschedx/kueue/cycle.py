@@ -12,7 +12,7 @@ from functools import partial
 from typing import Final, NamedTuple
 
 from kschedx.api.record import replace
-from kschedx.api.work import Units, charge
+from kschedx.api.work import Units, charge, stop_if_out_of_work
 from kschedx.kueue.flavors import FlavorChoice, nominate
 from kschedx.kueue.preemption import Target, without
 from kschedx.kueue.queues import Applicant, CohortTree, QueueState
@@ -44,6 +44,7 @@ def settle(tree: CohortTree, now: float) -> None:
         heads = _heads(tree)
         while heads:
             charge(Units.WORKLOAD_QUEUED * len(heads))
+            stop_if_out_of_work()
             tree.cycles += 1
             if _AdmissionCycle(tree, now).run(
                 [_nominated(applicant, queue) for applicant, queue in heads]

@@ -68,8 +68,8 @@ class SimulatedAdmission:
         is_known = name in SYSTEM_PRIORITIES or name in self._snapshot.all(PriorityClass)
         if not name or is_known or self._snapshot.read(PriorityClass):
             return stored
-        for live in self._store.pods.values():
-            spec = live.pod.spec
+        for other in self._snapshot.all(Pod).values():
+            spec = other.spec
             if spec.priority_class_name == name and spec.priority is not None:
                 return stored.with_spec(
                     priority=spec.priority, preemption_policy=spec.preemption_policy
@@ -111,9 +111,9 @@ class SimulatedAdmission:
     def quota_refusal(self, pod: PodView) -> QuotaRefusal | None:
         """Return the first quota that forbids the creation of the pod, if there is one."""
         quotas = self._snapshot.all(ResourceQuota)
-        if not quotas:
+        if not any(quota.metadata.namespace == pod.namespace for quota in quotas.values()):
             return None
-        pods = [live for live in self._store.pods_in(pod.namespace) if not live.terminal]
+        pods = [live for live in self._store.pods.in_namespace(pod.namespace) if not live.terminal]
         # A pod that never stops is overdue sooner or later.
         overdue = {live.key for live in pods if live.stuck and live.terminating}
         others = (live.view for live in pods)

@@ -46,7 +46,7 @@ which nodes suit it. The pod is then reported as not checked.
 
 def cluster_now(world: World) -> ClusterView:
     """Return the cluster view, with its snapshot updated to the simulation's current pods."""
-    pods = {key: live.view.pod for key, live in world.store.pods.items()}
+    pods = world.store.pods.objects()
     snapshot = replace(world.snapshot, objects={**world.snapshot.objects, Pod: pods})
     return world.cluster.with_snapshot(snapshot)
 
@@ -87,7 +87,7 @@ def _unknown_group_that_matters(world: World, live: LivePod) -> str:
         is_expendable = live.view.priority < EXPENDABLE_PRIORITY_CUTOFF
         return ordered.get(live.node, ("", ()))[0] if is_expendable else ""
     for name, (group, owners) in ordered.items():
-        node = world.cluster.nodes.get(name)
+        node = world.cache.node(name)
         if group and node and owners != {owner} and may_get(live.view, node):
             return group
     return ""
@@ -188,7 +188,7 @@ class AutoscalerLoop:
         expected = {key for ordered in self._starting_nodes.values() for key in ordered.pods}
         return {
             key: world.store.pods[key]
-            for key, view in world.cluster.waiting.items()
+            for key, view in world.cache.waiting.items()
             if key not in expected
             and not view.pod.status.nominated_node_name
             and world.scheduler.hold_verdict(view, world.cluster) is None
@@ -262,7 +262,7 @@ class AutoscalerLoop:
         coming: list[Object] = []
         for ordered in self._starting_nodes.values():
             coming.append(ordered.node)
-            if like := world.cluster.nodes.get(ordered.like.name):
+            if like := world.cache.node(ordered.like.name):
                 coming += first_pods(ordered.node, like, world.cluster)
         placed = [
             world.store.pods[key].pod.with_spec(node_name=ordered.node.name)

@@ -1,6 +1,7 @@
 """ControlPlane: the parts of a cluster's control plane that all simulations share."""
 
 import copy
+import sys
 from collections.abc import Mapping
 from functools import lru_cache
 from types import MappingProxyType
@@ -20,6 +21,7 @@ from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.refusals import Refusals
 from kschedx.snapshot.snapshot import Snapshot
 
+_MAX_CACHED_KEYS: Final = 16384
 _MAX_CACHED_VIEWS: Final = 2048
 """Maximum number of PodView objects, and of NodeView objects, to keep in the cache."""
 
@@ -75,6 +77,9 @@ class ControlPlane:
         """What is wrong with the real cluster's controllers, autoscalers and provisioners."""
         self.decisions = scheduler.decisions()
         self.views = SharedViews(scheduler.accounting)
+        self.equivalence_key = lru_cache(_MAX_CACHED_KEYS)(
+            lambda pod: sys.intern(scheduler.equivalence_key(pod))
+        )
         self.known_cluster: ClusterView | None = None
         """A view from `ClusterView.of`, with the scheduler's accounting, for reuse."""
         self._initial_states: dict[int, InitialState] = {}

@@ -8,7 +8,7 @@ from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.record import Record, replace
+from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.work import MAX_EXTRA_WORK, Units, extra_work_limit, stop_if_out_of_work
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.cluster.clock import Timing
@@ -51,7 +51,7 @@ class Wanted(enum.Enum):
         return self is Wanted.ANY or outcome.reaches_goal
 
 
-class Experiment(Record):
+class Experiment(Record, dict=True):
     """A cluster after some edits, and the workload that they are for."""
 
     control_plane: ControlPlane
@@ -83,16 +83,24 @@ class Experiment(Record):
         is_operated = top != owner and before.store.workloads[top].members
         return cls(control_plane, before, snapshot, top if is_operated else owner)
 
-    def outcome(self, wanted: Wanted = Wanted.ANY, *, then_restart: bool = False) -> Outcome:
+    def outcome(self, wanted: Wanted = Wanted.ANY) -> Outcome:
         """Simulate the least favourable order of events, and others if they can differ."""
+        simulation, first = self._first_run
+        is_cut = simulation.world.count_unsimulated_pods(self.owner)  # other orders add nothing
+        return first if is_cut else self._over_all_orders(first, simulation.world, wanted)
+
+    def with_next_rollout(self, outcome: Outcome) -> Outcome:
+        """Add what stops a later restart. This uses up the simulation, so call it last."""
+        if self.item and outcome.stop is None and outcome.reaches_goal:
+            return replace(outcome, next_rollout=next_rollout(self._first_run[0], self.item))
+        return outcome
+
+    @cached_property
+    def _first_run(self) -> tuple[Simulation, Outcome]:
         simulation, first = self._run(self.control_plane.without_ties, Choices())
         if simulation.world.scale_up_varies:  # new nodes wake all pods at once, the oldest first
-            simulation, first = self._run(self.control_plane.without_ties, Choices(), by_age=True)
-        is_cut = simulation.world.count_unsimulated_pods(self.owner)  # other orders add nothing
-        outcome = first if is_cut else self._over_all_orders(first, simulation.world, wanted)
-        if then_restart and self.item and outcome.stop is None and outcome.reaches_goal:
-            return replace(outcome, next_rollout=next_rollout(simulation, self.item))
-        return outcome
+            return self._run(self.control_plane.without_ties, Choices(), by_age=True)
+        return simulation, first
 
     def first_outcome(self) -> Outcome:
         """Simulate only one unfavourable order of events, with the oldest pods first."""
@@ -100,7 +108,7 @@ class Experiment(Record):
 
     def outcome_in(self, world: World) -> Outcome:
         """Return the outcome in a simulation that has ended."""
-        waiting = filter(None, map(world.store.pods.get, world.cluster.waiting))
+        waiting = filter(None, map(world.store.pods.get, world.cache.waiting))
         replacements = (live for live in waiting if not world.initial.has(live))
         if self.group:
             pods = filter(None, map(world.store.pods.get, sorted(self.group)))
@@ -197,7 +205,7 @@ class Experiment(Record):
         simulation, completion = Simulation(world), CertainCompletion(self.owner)
         for name in (*self.in_turn, *late):
             nodes.cordon(world, name)
-        waiting = [world.store.pods[key] for key in world.cluster.waiting if key in own]
+        waiting = [world.store.pods[key] for key in world.cache.waiting if key in own]
         # Between the deletion and the creation of a Job, any pod may take its room.
         is_recreated = any(map(self.before.has_on_node, waiting))
         held = waiting if yields or (is_recreated and choices.choose(2) == 0) else []
@@ -292,12 +300,12 @@ class CertainCompletion:
 
     def _is_undisturbed(self, world: World) -> bool:
         """Return whether only this workload has anything planned, and no pod waits."""
-        owned = world.store.owned.get(self._owner, ())
+        owned = set(world.store.pods.keys_of(self._owner))
         quotas = world.snapshot.all(ResourceQuota).values()
         return (
             self._owner in world.store.workloads
             and not world.not_checked
-            and not world.cluster.waiting
+            and not world.cache.waiting
             and all(each == self._owner or each in owned for each in world.event_queue.subjects)
             and not any(quota.namespace == self._owner.namespace for quota in quotas)
         )

@@ -12,19 +12,21 @@ from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, cached_property, replace
+from kschedx.api.storage import PersistentVolume
 from kschedx.cluster.attachments import ATTACHMENT_KINDS, Attached, find_attachments
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
-from kschedx.cluster.clock import Calendar, Seconds, timestamps_of
-from kschedx.cluster.ownership import Owner, labelled_owner, labelled_owners, owner_of
+from kschedx.cluster.clock import Calendar, timestamps_of
+from kschedx.cluster.ownership import Owner, labelled_owner, labelled_owners
 from kschedx.cluster.placement import untolerated_taints
-from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.readiness import is_dead, ready_since, why_not_ready
+from kschedx.cluster.readiness import is_dead, why_not_ready
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.webhooks import required_webhooks
 from kschedx.engine.causes.simulation import CannotStart
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.named_pods import may_own_named_pods, named_pods
+from kschedx.simulate.pod_table import PodTable
+from kschedx.simulate.snapshot_pods import SnapshotPods
 from kschedx.simulate.store import ObjectStore
 from kschedx.simulate.unready_pods import UnreadyPods
 from kschedx.simulate.webhook_endpoints import ServedWebhook, served_webhooks
@@ -32,7 +34,6 @@ from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
 SIMULATED_UID_PREFIX: Final = "simulated-"
-_LONG_AGO: Final = -(10**9)
 
 
 class InitialState(Record, dict=True):
@@ -68,11 +69,7 @@ class InitialState(Record, dict=True):
     @cached_property
     def starting_or_stopping(self) -> tuple[LivePod, ...]:
         """Pods that a kubelet may be starting or stopping."""
-        return tuple(
-            live
-            for live in self.store.pods.values()
-            if (live.ready_since is None or live.view.terminating) and live.node and not live.stuck
-        )
+        return tuple(live for live in self.store.pods.unsettled() if live.node and not live.stuck)
 
     @cached_property
     def unready(self) -> UnreadyPods:
@@ -104,7 +101,8 @@ class InitialState(Record, dict=True):
 
         Only volumes that are limited to one node at a time are included.
         """
-        return find_attachments(self.snapshot, self.snapshot.all(Pod).values())
+        pods = self.snapshot.all(Pod).values() if self.snapshot.all(PersistentVolume) else ()
+        return find_attachments(self.snapshot, pods)
 
     @cached_property
     def budgets(self) -> BudgetIndex:
@@ -118,7 +116,7 @@ class InitialState(Record, dict=True):
         return tuple(each for each in served if each.webhook in required)
 
     def covered_pods(self, budget: str) -> list[LivePod]:
-        return [self.store.pods[key] for key in self.budgets.pods.get(budget, ())]
+        return self.store.pods.with_keys(self.budgets.pods.get(budget, ()))
 
     @classmethod
     def of(cls, cluster: ClusterView) -> InitialState:
@@ -126,7 +124,7 @@ class InitialState(Record, dict=True):
         snapshot = cluster.snapshot
         pods, calendar = snapshot.all(Pod), Calendar.of(snapshot)
         dead = _dead_nodes({*cluster.nodes, *_hosts(pods)}, cluster)
-        store = _add_workloads(ObjectStore(_live_pods(pods, cluster, calendar, dead)), snapshot)
+        store = _store_of(PodTable(SnapshotPods(cluster, calendar, dead)), snapshot)
         return cls(snapshot, cluster, calendar, store, dead, _last_serial(pods.values()))
 
     def updated_to(self, snapshot: Snapshot) -> InitialState:
@@ -150,8 +148,13 @@ class InitialState(Record, dict=True):
             or not (same_time or Calendar.of(snapshot) == self.calendar)
         ):
             return InitialState.of(cluster)  # the LivePods of unchanged pods may differ too
-        live_pods = _live_pods(changed, cluster, self.calendar, dead)
-        store = _add_workloads(self.store.with_pods(live_pods, keys - changed.keys()), snapshot)
+        table, source = self.store.pods.copy(), SnapshotPods(cluster, self.calendar, dead)
+        for key in keys:
+            if key in changed:
+                table.put(source.live[key])
+            else:
+                table.remove(key)
+        store = _store_of(table, snapshot)
         serial = max(self.last_serial, _last_serial(changed.values()))
         new = replace(self, snapshot=snapshot, cluster=cluster, store=store, last_serial=serial)
         self._share_indexes(new, [*changed.values(), *filter(None, map(before.all(Pod).get, keys))])
@@ -161,7 +164,7 @@ class InitialState(Record, dict=True):
         """Give `new` the indexes that neither its `changed` pods nor its other objects affect."""
 
         def has_same(*kinds: type[Object]) -> bool:
-            return all(self.snapshot.all(kind) == new.snapshot.all(kind) for kind in kinds)
+            return not any(self.snapshot.changed_keys(kind, new.snapshot) for kind in kinds)
 
         if has_same(PodDisruptionBudget) and not any(map(self.budgets.of, changed)):
             new.__dict__["budgets"] = self.budgets
@@ -170,15 +173,17 @@ class InitialState(Record, dict=True):
             new.__dict__["attached"] = self.attached
 
 
-def _add_workloads(store: ObjectStore, snapshot: Snapshot) -> ObjectStore:
-    """Put the snapshot's workloads into a store that holds its pods, and return the store."""
-    labelled = labelled_owners(snapshot)
+def _store_of(table: PodTable, snapshot: Snapshot) -> ObjectStore:
+    """Return a store with these pods and the snapshot's workloads."""
+    store, labelled = ObjectStore(table), labelled_owners(snapshot)
     for kind in WORKLOADS:
         for item in snapshot.all(kind).values():
             if not labelled or labelled_owner(item, snapshot) is None:
                 store.put_workload(item)
-    owners = (owner for owner in store.owned if owner in labelled or may_own_named_pods(owner.kind))
-    pods = [store.pods[key].pod for owner in owners for key in store.owned[owner]]
+    owners = (
+        owner for owner in table.owners() if owner in labelled or may_own_named_pods(owner.kind)
+    )
+    pods = [snapshot.all(Pod)[key] for owner in owners for key in table.keys_of(owner)]
     for named in named_pods(snapshot, pods):
         store.put_workload(named)
     return store
@@ -198,35 +203,3 @@ def _hosts(pods: Mapping[str, Pod]) -> set[str]:
 def _dead_nodes(names: set[str], cluster: ClusterView) -> frozenset[str]:
     nodes = cluster.nodes
     return frozenset(name for name in names if name not in nodes or is_dead(nodes[name].node))
-
-
-def _live_pods(
-    pods: Mapping[str, Pod], cluster: ClusterView, calendar: Calendar, dead: frozenset[str]
-) -> dict[str, LivePod]:
-    nodes = filter(None, map(cluster.nodes.get, _hosts(pods)))
-    views = {view.key: view for node in nodes for view in node.pods} | cluster.waiting
-    by_label = labelled_owners(cluster.snapshot)
-    seconds = cache(calendar.seconds)  # the pods of a workload are often created at once
-    found = {}
-    for key, pod in pods.items():
-        named = labelled_owner(pod, cluster.snapshot) if by_label else None
-        owner = owner_of(pod.metadata) if named is None else Owner.of(named)
-        view = views.get(key) or cluster.view(pod)
-        found[key] = _live_pod(view, owner, seconds, stuck=pod.spec.node_name in dead)
-    return found
-
-
-def _live_pod(
-    view: PodView, owner: Owner | None, seconds: Callable[[str | None], int | None], *, stuck: bool
-) -> LivePod:
-    """Convert a pod of the snapshot into a LivePod.
-
-    Its times are in seconds, counted from the moment at which the snapshot was taken.
-    """
-    pod = view.pod
-    since: Seconds | None = None
-    if not stuck and (timestamp := ready_since(pod)) is not None:
-        stated = seconds(timestamp)
-        since = min(stated, 0) if stated is not None else _LONG_AGO
-    created = seconds(pod.metadata.creation_timestamp) or 0
-    return LivePod(view, owner, min(created, 0), since, stuck)

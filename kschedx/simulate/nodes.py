@@ -26,7 +26,7 @@ _NOT_READY_TAINT: Final = Taint("node.kubernetes.io/not-ready", effect=NO_SCHEDU
 
 def _write(world: World, node: Node) -> None:
     """Create or update a node object, and notify the scheduler and the DaemonSets."""
-    old = world.cluster.nodes.get(node.name)
+    old = world.cache.node(node.name)
     world.cluster = world.cluster.with_objects([node])
     _notify_node_changed(world, NodeEvent(old.node if old is not None else None, node))
 
@@ -98,5 +98,5 @@ def remove(world: World, name: str) -> None:
         world.snapshot.without_object(Node, name)
     )
     _notify_node_changed(world, NodeEvent(old, None))
-    for key in [key for key, live in world.store.pods.items() if live.node == name]:
-        world.remove(key, by_force=True)
+    for live in world.store.pods.on_nodes([name]):
+        world.remove(live.key, by_force=True)

@@ -1,5 +1,6 @@
 """Quick ways to ask where a pod would be scheduled, for searches that ask many times."""
 
+from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
@@ -23,15 +24,18 @@ def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> A
     In a large cluster, only some nodes with room are tried.
     """
     if len(cluster.nodes) >= _SAMPLED_FROM_NODES and not scheduler.reads_beyond_node(pod, cluster):
-        names = Home(pod.pod, cluster).open_nodes
-        nodes = (node for name, node in cluster.nodes.items() if name in names)
-        sample = list(islice((node for node in nodes if node.has_room_for(pod)), _SAMPLE))
+        sample = list(islice(_open_with_room(pod, cluster), _SAMPLE))
         attempt = scheduler.attempt(
             pod, cluster.with_only(sample), every_rule=False, dry_runs=False
         )
         if attempt.winners or len(sample) < _SAMPLE:
             return attempt
     return scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False)
+
+
+def _open_with_room(pod: PodView, cluster: ClusterView) -> Iterator[NodeView]:
+    names = Home(pod.pod, cluster).open_nodes
+    return (n for name, n in cluster.nodes.items() if name in names and n.has_room_for(pod))
 
 
 def any_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
@@ -43,8 +47,7 @@ def any_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
         len(cluster.nodes) >= _SAMPLED_FROM_NODES and Ability.FILTER_NODE in scheduler.abilities
     )
     if can_sample and (rules := scheduler.rules_if_tried(pod, cluster)):
-        with_room = (node for node in cluster.nodes.values() if node.has_room_for(pod))
-        for node in islice(filter(rules.fits, with_room), _SAMPLE, None):
+        for node in islice(filter(rules.fits, _open_with_room(pod, cluster)), _SAMPLE, None):
             return node.name
     return next(iter(quick_attempt(pod, cluster, scheduler).winners), "")
 

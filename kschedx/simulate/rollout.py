@@ -334,7 +334,9 @@ class SimulatedRollout(Record, dict=True):
     def unstopped_obstacles(self) -> list[LivePod]:
         """Return the pods that never stop and are the workload's own, or hold what it waits for."""
         world, live = self.world, self.stuck_pod
-        stuck = sorted((pod for pod in world.store.pods.values() if pod.stuck), key=lambda p: p.key)
+        stuck = sorted(
+            (pod for pod in world.store.pods.unsettled() if pod.stuck), key=lambda p: p.key
+        )
         holders = {pod.key for pod in self.not_ready}
         if any(isinstance(r, QuotaRefusal) and r.resource == POD_OBJECTS for r in self.refusals):
             holders |= {pod.key for pod in stuck if pod.pod.namespace == self.owner.namespace}

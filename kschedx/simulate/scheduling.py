@@ -1,4 +1,4 @@
-"""The simulated scheduling loops: kube-scheduler's queue, and the sessions of batch schedulers.
+"""The simulated scheduling loop of kube-scheduler.
 
 Upstream: pkg/scheduler/schedule_one.go (v1.35.4), ScheduleOne, handleSchedulingFailure;
 framework/preemption/preemption.go prepareCandidate.
@@ -11,30 +11,21 @@ from functools import partial
 from itertools import islice
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.volcano import PodGroup
-from kschedx.api.words import join_names
 from kschedx.api.workloads.leaderworkerset import GROUP_INDEX_LABEL
-from kschedx.cluster.clock import Seconds
-from kschedx.cluster.pod_groups import group_name, new_group, unread_kinds, with_group
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.attempt import Preemption
-from kschedx.engine.batch import Batch, Group
 from kschedx.engine.candidates import displaced_nominees
-from kschedx.engine.causes.simulation import NOT_TRIED, Deleted, Unknown
-from kschedx.engine.decision import Decision, decision_of, format_rejection
+from kschedx.engine.causes.simulation import NOT_TRIED, Deleted
+from kschedx.engine.decision import Decision, format_rejection
 from kschedx.engine.queue import QueuedPod
-from kschedx.engine.scheduler import Scheduler
 from kschedx.simulate import kubelet, other_pods
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.orders import RACING_KINDS, Race
+from kschedx.simulate.orders import Race
 from kschedx.simulate.world import World
 
 MAX_COMPETITORS: Final = 32
 """Maximum number of queued pods that are considered for the same freed room."""
 _ERROR = frozenset({"error"})
-_BINDING: Final = "Binding"
-_STARTED: Final = (_BINDING, "Bound", "Running", "Succeeded")
 
 
 def run(world: World) -> bool:
@@ -43,24 +34,22 @@ def run(world: World) -> bool:
     Return whether there was any such pod.
     """
     tried = False
-    only_fails = partial(_plugins_if_skippable, world)
-    has_races = any(owner.kind in RACING_KINDS for owner in world.watched)
     while world.busy_for is None and not world.is_cut_off():
-        world.queue.fail_while(only_fails, world.now)
+        world.queue.fail_while(partial(_plugins_if_skippable, world, {}), world.now)
         entries = world.queue.pop(world.now)
         if not entries:
             break
         tried = True
         if len(entries) == 1:
             entry = _choose_among_equals(world, entries[0])
-            entries = (_choose_by_backoff(world, entry) if has_races else entry,)
+            entries = (_choose_by_backoff(world, entry) if world.has_races else entry,)
         waiting = [live for entry in entries if (live := _pending_pod(world, entry)) is not None]
         decisions = _session(world, [live.view for live in waiting])
         for entry in entries:
             live = _pending_pod(world, entry)
             if live is not None:
                 _apply_decision(world, decisions[live.key], entry, live)
-            elif entry.key in world.cluster.waiting:
+            elif entry.key in world.cache.waiting:
                 _start_on_named_node(world, world.store.pods[entry.key])
         # Controllers may replace the victims and update their budgets before the next attempt.
         preempts = any(each.preemption and each.preemption.nominated for each in decisions.values())
@@ -78,19 +67,26 @@ def _session(world: World, pods: Sequence[PodView]) -> Mapping[str, Decision]:
     return world.shared(keys, lambda: world.decisions.session(pods, world.cluster))
 
 
-def _plugins_if_skippable(world: World, pod: PodView) -> frozenset[str] | None:
+def _plugins_if_skippable(
+    world: World, known: dict[str, frozenset[str]], pod: PodView
+) -> frozenset[str] | None:
     """Return the plugins that reject the pod, if the simulation can skip its scheduling attempt.
 
     An attempt can be skipped if it would fail without preempting anything. Return None for any
-    other attempt, and for pods of the workloads that the user asked about.
+    other attempt, and for pods of the workloads that the user asked about. `known` has the results
+    for the present state of the cluster, by equivalence key.
     """
     live = world.store.pods.get(pod.key)
     if live is None or live.node or live.view is not pod or world.is_cut_off():
         return None
     if live.owner is not None and world.store.top_owner(live.owner) in world.watched:
         return None
-    decision = _decide(world, pod)
-    return None if decision.unknown_reason or _changes_something(decision) else decision.rejected_by
+    if (key := world.equivalence_key(pod)) not in known:
+        decision = _decide(world, pod)
+        if decision.unknown_reason or _changes_something(decision):
+            return None
+        known[key] = decision.rejected_by
+    return known[key]
 
 
 def _choose_among_equals(world: World, entry: QueuedPod) -> QueuedPod:
@@ -174,35 +170,37 @@ def _pending_pod(world: World, entry: QueuedPod) -> LivePod | None:
 
 def _apply_decision(world: World, decision: Decision, entry: QueuedPod, live: LivePod) -> None:
     if decision.winners:
-        _bind(world, live, _pick_node(world, live, decision.winners))
+        bind(world, live, _pick_node(world, live, decision.winners))
         return
     if decision.unknown_reason:
         world.not_checked[live.key] = decision.unknown_reason
         if node := other_pods.node_to_take(world, live):
-            _bind(world, live, node)
+            bind(world, live, node)
             return
     is_busy = bool(world.evictions)
     live = _apply_preemption(world, live, decision.preemption)
     if is_busy and decision.preemption and world.choices.lags():
         # The pod is tried again before the scheduler's cache shows that its victims terminate.
         live = _apply_preemption(world, live, decision.preemption)
-    _record_failure(world, live, decision)
+    record_failure(world, live, decision)
     world.queue.fail(entry, live.view, decision.rejected_by or _ERROR, world.now)
 
 
 def _start_on_named_node(world: World, live: LivePod) -> None:
     """Start a new pod that sets spec.nodeName, if that node exists and its kubelet admits it."""
-    node = world.cluster.nodes.get(live.node)
+    node = world.cache.node(live.node)
     if node is not None and kubelet.admission_failure(live, node) is None:
-        _bind(world, live, node.name)
+        bind(world, live, node.name)
 
 
-def _bind(world: World, live: LivePod, node: str) -> None:
+def bind(world: World, live: LivePod, node: str) -> None:
+    """Bind a pod and its claims, and hand it to the kubelet."""
     world.bind_claims(live.view, node)
     kubelet.admit(world, world.bind(live, node))
 
 
-def _record_failure(world: World, live: LivePod, decision: Decision) -> None:
+def record_failure(world: World, live: LivePod, decision: Decision) -> None:
+    """Record a failed attempt, if the pod belongs to a workload under test."""
     if world.store.workload_of(live) in world.watched:
         world.record("unschedulable", live, causes=decision.causes, nodes=decision.node_count)
 
@@ -275,132 +273,3 @@ def why_pending(world: World, live: LivePod) -> str:
         return NOT_TRIED
     decision = world.decisions.session([live.view], world.cluster)[live.key]
     return format_rejection(decision.causes, decision.node_count) if decision.causes else NOT_TRIED
-
-
-class Sessions:
-    """Plans and runs the scheduling sessions of one batch scheduler, such as Volcano.
-
-    kube-scheduler tries a pod within milliseconds, while a batch scheduler decides once a second,
-    so controllers and kube-scheduler act first. A simulation that involves none of a batch
-    scheduler's pods skips that scheduler.
-    """
-
-    def __init__(self, world: World, scheduler: Scheduler) -> None:
-        self._world = world
-        self._scheduler = scheduler
-        self._seen: Seconds | None = None
-        """Time of the latest pod change that a session has taken into account."""
-        self._due: Seconds | None = None
-
-    def next_at(self) -> Seconds | None:
-        """Return when the next scheduling session begins, or None if no session is needed.
-
-        A session is needed when pods have changed since the last one. It is skipped if it cannot
-        affect the pods that the simulation is testing.
-        """
-        world = self._world
-        if self._due is None and world.pods_changed_at != self._seen:
-            self._seen = world.pods_changed_at
-            waiting = self._waiting()
-            if waiting and self._is_relevant(waiting):
-                # Pods that have waited from the start may get the room before a replacement exists.
-                matters = any(live.key in world.initial.store.pods for live in waiting)
-                self._due = world.now + (world.choose(2) if matters else 1)
-        return self._due
-
-    def _waiting(self) -> list[LivePod]:
-        world = self._world
-        return [
-            world.store.pods[key]
-            for key, view in world.cluster.waiting.items()
-            if self._scheduler.serves(view) and key in world.store.pods
-        ]
-
-    def _is_relevant(self, waiting: list[LivePod]) -> bool:
-        """Return whether this scheduler handles any pod that the simulation is testing.
-
-        These are newly created pods, and the pods of the workloads under test.
-        """
-        world = self._world
-        return any(map(self._is_under_test, waiting)) or any(
-            self._scheduler.serves(live.view)
-            for owner in world.watched
-            for live in world.store.pods_of_workload(owner)
-        )
-
-    def _is_under_test(self, live: LivePod) -> bool:
-        world = self._world
-        return (
-            live.key not in world.initial.store.pods
-            or world.store.workload_of(live) in world.watched
-        )
-
-    def run(self) -> None:
-        """Run one session over this scheduler's pending pods, and apply its decisions."""
-        world = self._world
-        self._due, self._seen = None, world.pods_changed_at
-        unread = unread_kinds(world.snapshot)
-        if unread:
-            unknown_reason = Unknown.KINDS_NOT_READ.of(join_names(unread))
-            under_test = (live.key for live in self._waiting() if self._is_under_test(live))
-            world.not_checked |= dict.fromkeys(under_test, unknown_reason)
-            return
-        waiting = [_ensure_pod_group(world, live) for live in self._waiting()]
-        attempts = self._scheduler.session([live.view for live in waiting], world.cluster)
-        for live in waiting:
-            attempt = attempts[live.key]
-            decision = decision_of(attempt)
-            unknown_reason = decision.unknown_reason or ", ".join(attempt.may_reject)
-            if unknown_reason and self._is_under_test(live):
-                world.not_checked[live.key] = unknown_reason
-            if not decision.winners:
-                _record_failure(world, live, decision)
-        batch = next(
-            (attempt.batch for attempt in attempts.values() if attempt.batch is not None), None
-        )
-        if batch is not None:
-            _apply_batch(world, batch)
-
-
-def _ensure_pod_group(world: World, live: LivePod) -> LivePod:
-    """Add the pod to a new PodGroup if it has none, and return the pod.
-
-    Volcano's controller does the same in a real cluster.
-    """
-    if group_name(live.pod):
-        return live
-    group = new_group(live.view)
-    if world.snapshot.get(PodGroup, f"{group.namespace}/{group.name}") is None:
-        world.set_objects([group])
-    return world.update_pod(live, with_group(live.pod, group.name))
-
-
-def _next_phase(group: Group) -> str:
-    """Return the phase that the PodGroup will have once its newly bound pods run.
-
-    The real scheduler writes this phase in its next session.
-    """
-    started = sum(member.status in _STARTED for member in group.members)
-    starts = any(member.status == _BINDING for member in group.members)
-    return "Running" if starts and started >= group.min_member else group.phase
-
-
-def _apply_batch(world: World, batch: Batch) -> None:
-    groups = world.snapshot.all(PodGroup)
-    phases = {key: _next_phase(group) for key, group in batch.groups.items()}
-    world.set_objects(
-        replace(groups[key], status=replace(groups[key].status, phase=phase))
-        for key, phase in phases.items()
-        if phase != groups[key].status.phase
-    )
-    for key, node in batch.binds.items():
-        _bind(world, world.store.pods[key], node)
-    group_of = {member.pod: key for key, group in batch.groups.items() for member in group.members}
-    pairs = {
-        (group_of[eviction.for_pod], "", group_of[eviction.pod]) for eviction in batch.evictions
-    }
-    # Successors of evicted pods may evict in turn: then the run never settles.
-    world.evictions.update(sorted(pairs))
-    for eviction in batch.evictions:
-        why = Deleted.EVICTED_FOR.of(eviction.reason, eviction.for_pod)
-        world.delete(eviction.pod, why=why, preempted=True)

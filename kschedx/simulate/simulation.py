@@ -26,7 +26,6 @@ from kschedx.simulate.events import ARRIVES, AUTOSCALER, CLIENT, GONE, RESYNC, S
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Race
 from kschedx.simulate.resizes import doubt_resizes
-from kschedx.simulate.scheduling import Sessions
 from kschedx.simulate.world import World
 
 MAX_EVENTS: Final = 20_000
@@ -88,7 +87,11 @@ class Simulation:
         self.autoscaler: AutoscalerLoop | None = None
         if world.autoscaling is not None:
             self.autoscaler = AutoscalerLoop(world, world.autoscaling)
-        self.sessions = [Sessions(world, scheduler) for scheduler in world.batch_schedulers]
+        self.sessions = []
+        if world.batch_schedulers:
+            from kschedx.simulate.sessions import Sessions
+
+            self.sessions = [Sessions(world, scheduler) for scheduler in world.batch_schedulers]
         self.operators: Callable[[], bool] = lambda: False
         """Lets operators react once all other controllers are idle; returns whether any did."""
 
@@ -102,7 +105,7 @@ class Simulation:
         """
         world = self.world
         waiting = sorted(
-            (view for key, view in world.cluster.waiting.items() if key not in held),
+            (view for key, view in world.cache.waiting.items() if key not in held),
             key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
         )
         if is_late is not None or not world.keeps_first_order:
@@ -148,7 +151,7 @@ class Simulation:
             due = world.initial.calendar.seconds(live.pod.metadata.deletion_timestamp)
             overdue = due is not None and world.initial.calendar.known and due < -_OVERDUE_SECONDS
             if live.pod.holding_finalizers or overdue:
-                world.store.pods[live.key] = replace(live, stuck=True)
+                world.store.pods.put(replace(live, stuck=True))
             elif live.terminal:
                 world.event_queue.add(timing.gone_seconds, GONE, live.key, live.uid)
             else:
@@ -242,7 +245,7 @@ class Simulation:
         """Choose whether the second of two simultaneous events goes first, where that matters."""
         world = self.world
         if first.code != GONE:
-            return first.code == STOPPED and bool(world.cluster.waiting) and world.choose(2) == 1
+            return first.code == STOPPED and bool(world.cache.waiting) and world.choose(2) == 1
         one, other = (world.store.pods.get(event.subject) for event in (first, second))
         if one is None or other is None or one.owner != other.owner:
             return False

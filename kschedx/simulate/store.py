@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import copy
-from collections.abc import Iterable, Mapping
 
 from kschedx.api.meta import kind_name
 from kschedx.api.storage import PersistentVolumeClaim
@@ -11,28 +10,15 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.pod_table import PodTable
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 
 class ObjectStore:
     """The pods and workloads that the API server holds. Writes do not notify controllers."""
 
-    def __init__(self, pods: dict[str, LivePod]) -> None:
-        owned: dict[Owner, dict[str, None]] = {}
-        by_namespace: dict[str, dict[str, None]] = {}
-        for key, live in pods.items():
-            by_namespace.setdefault(live.view.namespace, {})[key] = None
-            if live.owner is not None:
-                owned.setdefault(live.owner, {})[key] = None
+    def __init__(self, pods: PodTable) -> None:
         self.pods = pods
-        self.owned: dict[Owner, Mapping[str, None]] = dict(owned)
-        """The keys of the pods that each owner controls.
-
-        Copies of the store share the inner mappings. So never modify an inner mapping; replace it.
-        """
-        self._by_namespace: dict[str, dict[str, None]] = by_namespace
-        """The keys of each namespace's pods. Copies share them until `_own_keys` is called."""
-        self._unshared: set[str] = set()
         self.workloads: dict[Owner, Workload] = {}
         self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
         self._operators: dict[Owner, Owner] = {}
@@ -42,52 +28,11 @@ class ObjectStore:
     def copy(self) -> ObjectStore:
         other = copy.copy(self)
         other.pods = self.pods.copy()
-        other.owned = self.owned.copy()
-        self._share_namespaces(other)
         other.workloads = dict(self.workloads)
         other._replica_sets = dict(self._replica_sets)
         other._operators = dict(self._operators)
         other._top_owner_cache = {}
         return other
-
-    def with_pods(self, changed: Mapping[str, LivePod], removed: Iterable[str]) -> ObjectStore:
-        """Return a store without workloads, in which these pods are added, replaced or removed."""
-        other = ObjectStore({})
-        other.pods, other.owned = self.pods.copy(), self.owned.copy()
-        self._share_namespaces(other)
-        for key in removed:
-            other.remove_pod(other.pods[key])
-        for key, live in changed.items():
-            if key in other.pods and other.pods[key].owner != live.owner:
-                other.remove_pod(other.pods[key])
-            other.add_pod(live)
-        return other
-
-    def _share_namespaces(self, other: ObjectStore) -> None:
-        other._by_namespace = dict(self._by_namespace)
-        self._unshared, other._unshared = set(), set()
-
-    def _own_keys(self, namespace: str) -> dict[str, None]:
-        """Return the keys of a namespace's pods in a mapping that no other store has."""
-        if namespace not in self._unshared:
-            self._unshared.add(namespace)
-            self._by_namespace[namespace] = dict(self._by_namespace.get(namespace, {}))
-        return self._by_namespace[namespace]
-
-    def add_pod(self, live: LivePod) -> None:
-        if live.owner is not None:
-            self.owned[live.owner] = {**self.owned.get(live.owner, {}), live.key: None}
-        self._own_keys(live.view.namespace)[live.key] = None
-        self.pods[live.key] = live
-
-    def remove_pod(self, live: LivePod) -> None:
-        del self.pods[live.key]
-        del self._own_keys(live.view.namespace)[live.key]
-        if live.owner is not None:
-            self.owned[live.owner] = remaining = dict(self.owned[live.owner])
-            remaining.pop(live.key, None)
-            if not remaining:
-                del self.owned[live.owner]
 
     def put_workload(self, item: Workload) -> None:
         owner = Owner.of(item)
@@ -150,16 +95,12 @@ class ObjectStore:
         """Return the pod's topmost workload: a Deployment rather than its ReplicaSet."""
         return None if live.owner is None else self.top_owner(live.owner)
 
-    def pods_in(self, namespace: str) -> list[LivePod]:
-        return [self.pods[key] for key in self._by_namespace.get(namespace, ())]
-
     def pods_of(self, owner: Owner) -> list[LivePod]:
-        return [self.pods[key] for key in sorted(self.owned.get(owner, ()))]
+        return self.pods.with_keys(sorted(self.pods.keys_of(owner)))
 
     def active_pods_of(self, owner: Owner) -> list[LivePod]:
         """Return an owner's pods that are neither finished nor being deleted, in any order."""
-        pods = self.pods
-        return [live for key in self.owned.get(owner, ()) if (live := pods[key]).active]
+        return [live for live in self.pods.with_keys(self.pods.keys_of(owner)) if live.active]
 
     def pods_of_workload(self, owner: Owner) -> list[LivePod]:
         """Return the pods of a workload.
@@ -182,7 +123,7 @@ class ObjectStore:
         Pods that have ended do not count. While a pod uses the claim, the pvc-protection finalizer
         delays the claim's deletion.
         """
-        for live in self.pods_in(claim.namespace):
+        for live in self.pods.in_namespace(claim.namespace):
             if not live.terminal:
                 for volume in live.pod.spec.volumes:
                     if claim_name(live.pod, volume) == claim.name:

@@ -71,7 +71,7 @@ class WebhookEndpoints:
         return _serves(live) and any(selects(each.service, live.pod) for each in self._served)
 
     def _ready_pods(self, served: ServedWebhook) -> list[LivePod]:
-        pods = self._store.pods_in(served.service.namespace)
+        pods = self._store.pods.in_namespace(served.service.namespace)
         return [live for live in pods if live.ready and selects(served.service, live.pod)]
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial
+from operator import attrgetter
 from typing import Any, ClassVar, Final, TypeVar
 
 from kschedx.api.devices import ResourceClaimTemplate
@@ -54,6 +55,7 @@ from kschedx.simulate.events import (
 )
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import RACING_KINDS, Choices, Race
+from kschedx.simulate.scheduler_cache import SchedulerCache
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.simulate.webhook_endpoints import WebhookEndpoints
 from kschedx.snapshot.snapshot import Snapshot
@@ -107,6 +109,7 @@ class World:
         stop_if_out_of_work()  # stop before a simulation, since half of one is wasted work
         self.scheduler = control_plane.scheduler
         self.decisions = control_plane.decisions
+        self.equivalence_key = control_plane.equivalence_key
         self.views = control_plane.views
         self.batch_schedulers = tuple(dict.fromkeys(control_plane.others.values()))
         """Schedulers for groups of pods, such as Volcano. They act after all other components."""
@@ -123,13 +126,15 @@ class World:
         It takes the number of options and returns the index of the chosen one.
         """
         self.initial = initial = control_plane.initial_state(snapshot)
-        self.cluster = initial.cluster
+        self.cache = SchedulerCache(initial.cluster)
         self.queue = self.scheduler.queue(partial(policy.rank, self))
         self.now: Seconds = 0
         self.last_change: Seconds = 0
         self.pods_changed_at: Seconds = -(10**9)
         """Time of the last change to a pod or node. Such a change may let pending pods fit."""
-        charge(Units.NODE_OR_POD_PASSED * len(initial.store.pods))
+        charge(
+            Units.NODE_OR_POD_PASSED * (len(initial.cluster.nodes) + len(initial.store.workloads))
+        )
         self.store = initial.store.copy()
         self.event_queue = EventQueue()
         self.controllers: dict[Owner, object] = {}
@@ -208,9 +213,17 @@ class World:
         self.admission = SimulatedAdmission(initial, control_plane, self.store, self.not_checked)
 
     @property
+    def cluster(self) -> ClusterView:
+        return self.cache.view()
+
+    @cluster.setter
+    def cluster(self, cluster: ClusterView) -> None:
+        self.cache = SchedulerCache(cluster)
+
+    @property
     def snapshot(self) -> Snapshot:
         """The current objects that scheduling looks up, such as PersistentVolumeClaims."""
-        return self.cluster.snapshot
+        return self.cache.snapshot
 
     @cached_property
     def attachments(self) -> Attachments:
@@ -230,7 +243,7 @@ class World:
 
     def shared(self, subject: Hashable, compute: Callable[[], T]) -> T:
         """Return `compute()`, or its result in an order of events that was the same until now."""
-        return self.choices.results.get((subject, self.now), compute, len(self.cluster.nodes))
+        return self.choices.results.get((subject, self.now), compute, self.cache.node_count)
 
     def is_dead(self, name: str) -> bool:
         """Whether a node's kubelet does nothing. One that has replaced a dead node works."""
@@ -281,7 +294,7 @@ class World:
 
     def set_objects(self, items: Iterable[Object]) -> None:
         """Create or update objects that scheduling looks up, such as PersistentVolumeClaims."""
-        self.cluster = self.cluster.with_snapshot(self.snapshot.with_objects(items))
+        self.cache.set_snapshot(self.snapshot.with_objects(items))
 
     def create_claims(self, claims: Iterable[PersistentVolumeClaim]) -> None:
         existing = self.snapshot.all(PersistentVolumeClaim)
@@ -304,7 +317,7 @@ class World:
 
     def _free_devices(self, pod: Pod) -> None:
         """Release the devices of a pod that has ended, unless other pods use them too."""
-        self.cluster = self.cluster.with_snapshot(release_devices([pod], self.snapshot))
+        self.cache.set_snapshot(release_devices([pod], self.snapshot))
 
     def _mark_dirty(self, owner: Owner | None) -> None:
         """Queue a workload and its owners for a sync by their controllers."""
@@ -383,10 +396,10 @@ class World:
         self.create_claims(ephemeral_claims(pod))
         if device_claims:
             self.set_objects(device_claims)
-        self.store.add_pod(live)
+        self.store.pods.put(live)
         self._notify_pod_changed(live)
         self.record("created", live)
-        self.cluster = self.cluster.with_waiting(view)
+        self.cache.put_waiting(view)
         self.enqueue(live)
         if owner is not None and self.busy_for == owner:
             self.busy_for = None
@@ -436,12 +449,10 @@ class World:
         if live.pod.holding_finalizers and not by_force:
             return
         self.record("gone", live)
-        self.store.remove_pod(live)
+        self.store.pods.remove(key)
         self.queue.remove(key)
         self._detach(live)
-        self.cluster = self.cluster.with_snapshot(
-            delete_claims(live.pod, self.snapshot, self.store)
-        )
+        self.cache.set_snapshot(delete_claims(live.pod, self.snapshot, self.store))
         self._free_devices(live.pod)
         on_node = bool(live.node) and not live.terminal
         if not live.terminal:
@@ -455,14 +466,14 @@ class World:
         """Update a pod in the object store and in the scheduler's view of the cluster."""
         view = self.views.of(pod)
         updated = replace(live, view=view, **fields)
-        self.store.pods[live.key] = updated
-        node = self.cluster.nodes.get(live.node)
+        self.store.pods.put(updated)
+        node = self.cache.node(live.node)
         if not live.node:
-            self.cluster = self.cluster.with_waiting(view)
+            self.cache.put_waiting(view)
             self.queue.update(view)
         elif node is not None and not pod.terminal:
             others = self.views.without(node, (live.view,))
-            self.cluster = self.cluster.with_node(self.views.with_pod(others, view))
+            self.cache.update_node(self.views.with_pod(others, view))
         return updated
 
     def update_in_place(self, live: LivePod, pod: Pod, *, restarts: bool) -> LivePod:
@@ -478,8 +489,10 @@ class World:
         pod = live.pod.with_spec(node_name=node)
         view = self.views.of(replace(pod, status=status))
         updated_node = self.views.with_pod(self.cluster.nodes[node], view)
-        self.cluster = self.cluster.with_node(updated_node).without_waiting(view.key)
-        bound = self.store.pods[live.key] = replace(live, view=view)
+        self.cache.update_node(updated_node)
+        self.cache.remove_waiting(view.key)
+        bound = replace(live, view=view)
+        self.store.pods.put(bound)
         self.queue.remove(live.key)
         self.policy.on_assumed(self, bound)
         self.record("bound", bound)
@@ -535,11 +548,11 @@ class World:
 
     def _remove_from_cluster(self, live: LivePod) -> None:
         """Remove the pod from the scheduler's view of the cluster."""
-        node = self.cluster.nodes.get(live.node)
+        node = self.cache.node(live.node)
         if node is not None:
-            self.cluster = self.cluster.with_node(self.views.without(node, (live.view,)))
+            self.cache.update_node(self.views.without(node, (live.view,)))
         elif not live.node:
-            self.cluster = self.cluster.without_waiting(live.key)
+            self.cache.remove_waiting(live.key)
 
     def _retry_blocked_controllers(self, live: LivePod) -> None:
         """Schedule retries for the controllers that a ResourceQuota has blocked.
@@ -550,6 +563,10 @@ class World:
             self.event_queue.add(at, RESYNC, owner)
             if at - self.now >= MIN_REPORTED_BACKOFF_SECONDS:
                 self.record("backoff", live, until=at)
+
+    @property
+    def has_races(self) -> bool:
+        return not set(map(attrgetter("kind"), self.watched)).isdisjoint(RACING_KINDS)
 
     def happens(self, race: Race, owner: Owner | None) -> bool:
         """Return whether a race of this workload's pods ends as its name says."""
@@ -562,8 +579,10 @@ class World:
         A race may delay the old ones.
         """
         woken, pods = self.queue.move(event, self.now), self.store.pods
+        if not (woken and self.has_races):
+            return woken
         old = (pod for pod in woken if pod.key in pods and self.initial.has(pods[pod.key]))
-        waiting = filter(None, map(pods.get, self.cluster.waiting))
+        waiting = filter(None, map(pods.get, self.cache.waiting))
         new = (live for live in waiting if not self.initial.has(live))
         race = Race.NEW_POD_OVERTAKES
         owners = self.watched if race in self.choices.races else (live.owner for live in new)

@@ -57,7 +57,9 @@ def contents(state):
             key: (live.pod, live.owner, live.created, live.ready_since, live.stuck)
             for key, live in store.pods.items()
         },
-        "owners": {o: (set(keys), state.count_active(o)) for o, keys in store.owned.items()},
+        "owners": {
+            o: (set(store.pods.keys_of(o)), state.count_active(o)) for o in store.pods.owners()
+        },
         "workloads": store.workloads,
         "time": state.calendar,
         "serial": state.last_serial,

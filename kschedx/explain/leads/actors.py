@@ -215,11 +215,11 @@ def _by_name(actor: Actor, asker: Pod, snapshot: Snapshot) -> Iterator[tuple[_Ra
     traces = _traces(actor, snapshot)
     per_node = need.duty.per_node and known.per_node
     scores = {} if known.lease else word_scores(need.name, programs, asker)
-    roles = need.duty.words.split()
+    roles, pattern = need.duty.words.split(), re.compile(known.pods) if known.pods else None
     may_be_equipped = need.kind in (NeedKind.NETWORK, NeedKind.TAINT)
     for index, program in enumerate(programs):
         score = scores.get(index, 0)
-        is_known = known.pods and any(re.search(known.pods, name) for name in program.names)
+        is_known = pattern and any(map(pattern.search, program.names))
         if not (traces or score or is_known or may_be_equipped):  # as for most programs
             continue
         in_place = program.per_node == per_node

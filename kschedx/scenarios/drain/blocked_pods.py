@@ -78,7 +78,7 @@ def needed_options(simulated: SimulatedMaintenance) -> Iterator[str]:
 
 def _terminating(simulated: SimulatedMaintenance, live: LivePod, *, certain: bool) -> DrainSummary:
     world, plan = simulated.world, simulated.maintenance
-    live = world.store.pods.get(live.key, live)
+    live = world.store.pods.get(live.key) or live
     name, why = f"pod {live.key}", Row(Label.WHY, f"it {why_not_removed(world, live)}")
     if live.stuck or live.node in world.initial.dead_nodes:
         return DrainSummary(f"{name} is never removed", (why,))

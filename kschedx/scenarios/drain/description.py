@@ -212,7 +212,7 @@ class _Description:
                 return f"PodDisruptionBudget {key} {needs} and has {status.current_healthy}"
 
     def _why_terminating(self, live: LivePod) -> str:
-        live = self.world.store.pods.get(live.key, live)
+        live = self.world.store.pods.get(live.key) or live
         if live.node in self.world.initial.dead_nodes:
             return f"deleted, but {self.world.initial.why_dead(live.node)}"
         if finalizers := live.pod.holding_finalizers:
@@ -291,7 +291,7 @@ class _Description:
     def _came_back(self) -> Iterator[str]:
         """Yield the new pods that were scheduled onto a drained node despite its cordon."""
         nodes = self.world.cluster.nodes
-        for live in (live for live in self.world.store.pods.values() if live.node in self.nodes):
+        for live in self.world.store.pods.on_nodes(self.nodes):
             new = self.simulated.is_new(live) and not is_one_per_node(live.pod)
             # A pod that names its node keeps that name when an upgrade has removed the node.
             if new and (live.node not in nodes or nodes[live.node].node.spec.unschedulable):

@@ -233,10 +233,7 @@ class _NodeDrain:
         self.node = node
         self.began = world.now
         self._deadline = self.began + options.timeout_seconds if options.timeout_seconds else None
-        pods = sorted(
-            (live for live in world.store.pods.values() if live.node == node),
-            key=lambda live: live.key,
-        )
+        pods = sorted(world.store.pods.on_nodes([node]), key=lambda live: live.key)
         refused = [(live, kubectl_refusal(world, live, options)) for live in pods]
         self.blocked = [UnevictedPod(live, why) for live, why in refused if why is not None]
         leave = [live for live in pods if not is_skipped(world, live, options)]
@@ -375,8 +372,8 @@ class _NodeDrain:
         world, options = self._world, self._options
         return tuple(
             UnevictedPod(live, BlockReason.COMES_BACK)
-            for live in (world.store.pods.values() if options.until_empty else ())
-            if live.node == self.node and live.active and not is_skipped(world, live, options)
+            for live in (world.store.pods.on_nodes([self.node]) if options.until_empty else ())
+            if live.active and not is_skipped(world, live, options)
         )
 
 

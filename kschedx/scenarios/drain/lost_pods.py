@@ -137,7 +137,7 @@ def competitors_for_new_node(
     bound = [e for e in world.events if e.code == "bound" and e.pod.key in awaited]
     new = {e.node for e in bound if e.node not in stuck.world.initial.cluster.nodes}
     lowest = min((event.pod.view.priority for event in bound), default=0)
-    waiting = (live for live in world.store.pods.values() if new and live.active and not live.node)
+    waiting = (p for p in world.store.pods.unsettled() if new and p.active and not p.node)
     old = (live for live in waiting if not after.is_new(live) and live.view.priority >= lowest)
     for live in {live.owner or live.key: live for live in old}.values():
         attempt = world.scheduler.attempt(live.view, world.initial.cluster, dry_runs=False)

@@ -189,7 +189,7 @@ class SimulatedMaintenance(Record, dict=True):
     @property
     def left_pending(self) -> list[LivePod]:
         """The pods that the drain has caused to be created, and that have no node at its end."""
-        waiting = (live for live in self.world.store.pods.values() if not live.node)
+        waiting = (live for live in self.world.store.pods.unsettled() if not live.node)
         return [live for live in waiting if self.is_new(live) and not self.anyway.has(live)]
 
     @property
@@ -323,7 +323,7 @@ class _Run:
         self._new_node_count = 0
         self._models = iter(maintenance.replacement.models if maintenance.replacement else ())
         names, index = set(maintenance.nodes), self.world.initial.budgets
-        self._pods = [live for live in self.world.store.pods.values() if live.node in names]
+        self._pods = self.world.store.pods.on_nodes(names)
         self.simulation.disruption.recount(
             sorted({key for live in self._pods for key in index.of(live.pod)})
         )
@@ -350,10 +350,11 @@ class _Run:
         else:
             self._replace_all(self._plan.replacement)
         self.simulation.run()  # the last new pods start
-        pods = self.world.store.pods.values()
-        mark_unknown_scale_ups(
-            self.world, (live for live in pods if live.uid.startswith(SIMULATED_UID_PREFIX))
+        pods = self.world.store.pods
+        new = (
+            k for k, p in pods.objects().items() if p.metadata.uid.startswith(SIMULATED_UID_PREFIX)
         )
+        mark_unknown_scale_ups(self.world, map(pods.__getitem__, new))
 
     def _is_short(self, item: Workload) -> bool:
         pods = [live for live in self.world.store.pods_of_workload(Owner.of(item)) if live.active]

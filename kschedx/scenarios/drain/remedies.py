@@ -188,7 +188,7 @@ class Remedies(Record):
     def wait_differently(self) -> Iterator[DrainTrial]:
         """Let kubectl drain wait without a timeout, or not wait for a pod that never stops."""
         options, blocked = self.plan.options, self.blocked
-        live = self.world.store.pods.get(blocked.pod.key, blocked.pod)
+        live = self.world.store.pods.get(blocked.pod.key) or blocked.pod
         if self.plan.replacement is not None and options.timeout_seconds:
             return  # the time limit is the managed service's own
         if blocked.why is BlockReason.TERMINATING and live.stuck and not options.skip_wait_seconds:

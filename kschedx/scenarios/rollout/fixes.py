@@ -325,7 +325,7 @@ class RolloutFixProblem(FixProblem[Trial]):
 
     def _priority_edits(self) -> Iterator[Edits]:
         """Yield an edit that raises the workload's priority just above that of competing pods."""
-        live = self.stuck.worst.world.store.pods.values()
+        live = self.stuck.worst.world.store.pods.in_namespace(self.stuck.pod.namespace)
         workload_pods = {
             each.key: each.view for each in live if self.stuck.belongs_to_workload(each.owner)
         }
@@ -398,7 +398,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         """Yield the smallest scale-downs of other workloads that let a stuck pod fit a node."""
         world = self.stuck.worst.world
         # The cluster's own views lack the pods of missing nodes, which a scale-down deletes too.
-        views = {key: live.view for key, live in world.initial.store.pods.items()}
+        pods = world.initial.store.pods
         stuck = [world.store.pods[key] for key in self.stuck.run.stuck if key in world.store.pods]
         waiting = next((live.view for live in stuck if not live.node), None)
         rules = world.scheduler.rules_if_tried(waiting, world.cluster) if waiting else None
@@ -408,13 +408,14 @@ class RolloutFixProblem(FixProblem[Trial]):
         def size(edits: Sequence[ScaleDown]) -> tuple[object, ...]:
             deleted = [key for edit in edits for key in edit.pods]
             amounts = (
-                sum(views[key].requests.get(name, 0) for key in deleted) for name in (CPU, MEMORY)
+                sum(pods[key].view.requests.get(name, 0) for key in deleted)
+                for name in (CPU, MEMORY)
             )
             return len(deleted), *amounts, deleted
 
         def frees_enough(edits: Sequence[ScaleDown]) -> bool:
             deleted = {key for edit in edits for key in edit.pods}
-            nodes = {views[key].pod.spec.node_name for key in deleted}
+            nodes = {pods[key].node for key in deleted}
             return any(
                 rules.fits(node, removed=there)
                 for name in nodes
@@ -427,7 +428,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         by_node: dict[str, list[ScaleDown]] = {}
         for edit in smaller:
             if len(edit.pods) == 1:
-                by_node.setdefault(views[edit.pods[0]].pod.spec.node_name, []).append(edit)
+                by_node.setdefault(pods[edit.pods[0]].node, []).append(edit)
         for count in range(2, _MAX_PODS_SCALED_DOWN + 1):
             for beside in by_node.values():
                 by_size = sorted(beside, key=lambda edit: size([edit]))

@@ -57,8 +57,8 @@ def extra_pods(control_plane: ControlPlane, snapshot: Snapshot) -> ExtraPods:
 
 def _extra_pods(control_plane: ControlPlane, state: InitialState) -> ExtraPods:
     extra: dict[Owner, PodView] = {}
-    for owner, keys in sorted(state.store.owned.items()):
-        live = state.store.pods[min(keys)]
+    for owner in sorted(state.store.pods.owners()):
+        live = state.store.pods[min(state.store.pods.keys_of(owner))]
         # One more pod would have a claim of its own, about which nothing is known.
         has_claim = any(volume.persistent_volume_claim for volume in live.pod.spec.volumes)
         if owner.kind not in ONE_PER_NODE and not has_claim:

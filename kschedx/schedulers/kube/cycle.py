@@ -29,7 +29,6 @@ from kschedx.schedulers.kube.configuration import (
     KubeConfiguration,
 )
 from kschedx.schedulers.kube.decision_cache import DecisionCache
-from kschedx.schedulers.kube.devices.binding import claims_once_bound
 from kschedx.schedulers.kube.filtering import Filters, assume_resolved
 from kschedx.schedulers.kube.preemption import post_filter_message, preempt
 from kschedx.schedulers.kube.profile import (
@@ -161,6 +160,8 @@ class KubeScheduler(PodByPodScheduler):
             rules.trace(view, every=False)
         except CycleError:  # after a preemption, whose dry run did not get as far as the error
             return ()
+        from kschedx.schedulers.kube.devices.binding import claims_once_bound
+
         return claims_once_bound(pod.pod, rules.devices, view)
 
     def _try(

@@ -11,7 +11,6 @@ from itertools import chain
 from typing import Any, Final
 
 from kschedx.api.release import Release
-from kschedx.cel.errors import with_hint
 from kschedx.engine.causes import claims, devices, neighbours, never_tried, placement, room
 from kschedx.engine.causes.cause import Cause, FilterFailed, NotModelled, SnapshotLacks
 from kschedx.engine.traces import Verdict
@@ -99,6 +98,8 @@ def _selector(cause: devices.SelectorFailed, release: Release) -> str:
         return f"{owner}: selector #{cause.selector}: CEL compile error: {cause.error}"
     device, error = "", cause.error
     if release.since(37):
+        from kschedx.cel.errors import with_hint
+
         device, error = f" on device {cause.device}", with_hint(error)
     return f"{owner}: selector #{cause.selector}{device}: CEL runtime error: {error}"
 

@@ -331,7 +331,7 @@ def _node_ranks(world: World, keys: list[str], pods: Counter[str]) -> dict[str, 
 
     Upstream: NewSameNodeRanker and NewSpreadConstraintsRanker.
     """
-    labels = {name: view.labels if (view := world.cluster.nodes.get(name)) else {} for name in pods}
+    labels = {name: view.labels if (view := world.cache.node(name)) else {} for name in pods}
     domains = {
         name: tuple((k, node_labels[k]) for k in keys if k in node_labels)
         for name, node_labels in labels.items()

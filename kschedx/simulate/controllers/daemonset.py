@@ -50,7 +50,7 @@ def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
 
     Upstream: shouldContinueRunning.
     """
-    view = world.cluster.nodes.get(node)
+    view = world.cache.node(node)
     spec = item.spec.template.spec
     return (
         view is not None
@@ -98,7 +98,7 @@ class _IncrementalSync:
         self.nodes_in: dict[_State, set[str]] = {state: set() for state in _State}
         self._node_of: dict[str, str] = {}
         self._events_seen = len(world.events)
-        for key in world.store.owned.get(self.owner, ()):
+        for key in world.store.pods.keys_of(self.owner):
             self._reindex_pod(key)
 
     def is_current(self, item: DaemonSet, revisions: Revisions) -> bool:

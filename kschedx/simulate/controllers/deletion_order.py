@@ -146,7 +146,7 @@ def _other_pending_shapes(world: World, live: LivePod) -> list[_Shape]:
     """Return the distinct requirements of the pending pods of other workloads."""
     owner = world.store.workload_of(live)
     shapes: dict[str, PodView] = {}
-    for key, view in islice(world.cluster.waiting.items(), MAX_WAITING_PODS):
+    for key, view in islice(world.cache.waiting.items(), MAX_WAITING_PODS):
         waiting = world.store.pods.get(key)
         if waiting is not None and owner is not None and world.store.workload_of(waiting) == owner:
             continue

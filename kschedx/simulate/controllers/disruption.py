@@ -99,7 +99,7 @@ class DisruptionController:
         covered: dict[str, list[LivePod]] = {
             key: [] for key, each in stored.items() if each.namespace == namespace
         }
-        for live in world.store.pods_in(namespace):
+        for live in world.store.pods.in_namespace(namespace):
             for key in world.budgets.of(live.pod):
                 covered[key].append(live)
         for key, pods in covered.items():
@@ -131,7 +131,7 @@ class DisruptionController:
 
 def covered_pods(world: World, key: str) -> list[LivePod]:
     """Return the pods that the disruption budget `key` covers now, including finished ones."""
-    pods = world.store.pods_in(key.partition("/")[0])
+    pods = world.store.pods.in_namespace(key.partition("/")[0])
     return [live for live in pods if key in world.budgets.of(live.pod)]
 
 

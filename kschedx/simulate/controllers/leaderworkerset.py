@@ -343,7 +343,7 @@ class LeaderWorkerSetController(Controller[LeaderWorkerSet]):
         pod = pod_from_template(template, item, name, labels, world.timestamp())
         pod = with_claims(pod, claims_of(item, name))
         if key := item.metadata.annotations.get(EXCLUSIVE_TOPOLOGY):
-            node = world.cluster.nodes.get(leader.node) if leader is not None else None
+            node = world.cache.node(leader.node) if leader is not None else None
             pod = _with_exclusive_topology(pod, key, node.labels.get(key) if node else None)
         created = world.create(world.admission.admit_pod(pod), self.owner)
         self._may_create -= created

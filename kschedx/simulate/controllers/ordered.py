@@ -402,7 +402,7 @@ class OrderedController(Controller[NamedPods]):
             return
         for pod in filter(partial(_only_resources_differ, self._made_from), self.item.pods):
             live = self._live(pod.name)
-            node = world.cluster.nodes.get(live.node) if live and live.active else None
+            node = world.cache.node(live.node) if live and live.active else None
             if live is None or node is None or not live.ready:
                 continue
             status = replace(live.pod.status, container_statuses=())  # they hold the old amounts

@@ -55,7 +55,7 @@ def _cordon_of(live: LivePod, simulated: SimulatedMaintenance) -> str:
 
 def _is_alone(live: LivePod, owner: Operated, simulated: SimulatedMaintenance) -> bool:
     initial = simulated.world.initial
-    near = (p for p in initial.store.pods.values() if p.pod.namespace == live.pod.namespace)
+    near = initial.store.pods.in_namespace(live.pod.namespace)
     return sum(p.active and operator_of_pod(p.pod, initial.snapshot) == owner for p in near) == 1
 
 

@@ -343,8 +343,8 @@ class DomainReaction(Reaction):
         store, namespace = self.world.store, resource.namespace
         self._daemons = {
             owner: live.pod.labels
-            for live in store.pods.values()
-            if live.pod.namespace == namespace and row.app in live.pod.labels.values()
+            for live in store.pods.in_namespace(namespace)
+            if row.app in live.pod.labels.values()
             if (owner := store.workload_of(live)) is not None
         }
         """The pod labels of each workload that the budgets cover. Each has one pod."""

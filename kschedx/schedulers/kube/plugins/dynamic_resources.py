@@ -29,8 +29,6 @@ from kschedx.engine.plugin import (
     default_normalize,
 )
 from kschedx.schedulers.kube.device_resources import is_served, serving_classes
-from kschedx.schedulers.kube.devices.features import features_of
-from kschedx.schedulers.kube.devices.pod_claims import UnusableError, claims_of
 from kschedx.schedulers.kube.plugin import KubePlugin
 
 if TYPE_CHECKING:
@@ -58,8 +56,11 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
         read = read_args(DynamicResourcesArgs, cls.name, args)
         if "filterTimeout" in args and not release.enabled("DRASchedulerFilterTimeout"):
             raise unusable_args(cls.name, "filterTimeout needs DRASchedulerFilterTimeout")
-        if "bindingTimeout" in args and not features_of(release).binding_conditions:
-            raise unusable_args(cls.name, "bindingTimeout needs DRADeviceBindingConditions")
+        if "bindingTimeout" in args:
+            from kschedx.schedulers.kube.devices.features import features_of
+
+            if not features_of(release).binding_conditions:
+                raise unusable_args(cls.name, "bindingTimeout needs DRADeviceBindingConditions")
         if seconds(read.binding_timeout) < 1:
             raise unusable_args(cls.name, "bindingTimeout is less than a second")
         return cls(release, seconds(read.filter_timeout), seconds(read.binding_timeout))
@@ -75,6 +76,8 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
 
     def hold(self, pod: PodView, cluster: ClusterView) -> Iterator[Cause]:
         if pod.pod.spec.resource_claims and self.release.enabled("DynamicResourceAllocation"):
+            from kschedx.schedulers.kube.devices.pod_claims import UnusableError, claims_of
+
             try:
                 claims_of(pod.pod, cluster.snapshot)
             except UnusableError as error:
@@ -84,13 +87,17 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if not self.release.enabled("DynamicResourceAllocation"):
             return SKIP
+        is_backed = cluster.snapshot.all(DeviceClass) and any(map(is_served, pod.spec_requests))
+        if not (pod.pod.spec.resource_claims or is_backed):
+            return SKIP  # without loading the code for devices
+        from kschedx.schedulers.kube.devices.pod_claims import UnusableError, claims_of
+
         try:
             claims = claims_of(pod.pod, cluster.snapshot)
         except UnusableError as error:
             return Prepared(rejects=(error.cause,))
-        classes = cluster.snapshot.all(DeviceClass)
-        if not claims and not (classes and any(map(is_served, pod.spec_requests))):
-            return SKIP  # as the allocator would, but without loading it
+        if not (claims or is_backed):
+            return SKIP
         if gates := self.release.unreplayed_device_gates:
             return Prepared(rejects=(NotModelled(f"the feature gate {gates[0]}"),))
         return self._allocator.prepare(pod, cluster, claims)

@@ -1,0 +1,122 @@
+"""PodTable: the pods of one simulation, stored as its changes to the snapshot's."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Iterator
+from itertools import filterfalse
+
+from kschedx.api.caching import LazyDict
+from kschedx.api.pod import Pod
+from kschedx.cluster.ownership import Owner
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.snapshot_pods import SnapshotPods
+
+
+class PodTable:
+    """The pods by key. A copy takes time for the changed pods alone."""
+
+    def __init__(self, base: SnapshotPods) -> None:
+        self._base = base
+        self._changed: dict[str, LivePod] = {}
+        """The pods that were created or updated, and still exist."""
+        self._created: dict[str, str] = {}
+        """The namespace of each new pod, by key."""
+        self._removed: set[str] = set()
+        """The keys of the snapshot's pods that are gone, even if a new pod has the same one."""
+        self._owned: dict[Owner, Collection[str]] = {}
+        """The keys of each owner that has gained or lost a pod. Copies share the values."""
+        self._cache = LazyDict(self._find)
+        self.get = self._cache.__getitem__
+        """Return the pod with a key, or None. A method is too slow for the scheduling loop."""
+
+    def copy(self) -> PodTable:
+        other = PodTable(self._base)
+        other._changed, other._created = self._changed.copy(), self._created.copy()
+        other._removed, other._owned = self._removed.copy(), self._owned.copy()
+        return other
+
+    def _find(self, key: str) -> LivePod | None:
+        if key in self._changed or key in self._removed or key not in self._base.objects:
+            return self._changed.get(key)
+        return self._base.live[key]
+
+    def __getitem__(self, key: str) -> LivePod:
+        if (live := self._cache[key]) is None:
+            raise KeyError(key)
+        return live
+
+    def __contains__(self, key: str) -> bool:
+        return self._cache[key] is not None
+
+    def __len__(self) -> int:
+        return len(self._base.objects) - len(self._removed) + len(self._created)
+
+    def __iter__(self) -> Iterator[str]:
+        yield from filterfalse(self._removed.__contains__, self._base.objects)
+        yield from self._created
+
+    def put(self, live: LivePod) -> None:
+        """Create or update a pod."""
+        key, old = live.key, self.get(live.key)
+        if old is None or old.owner != live.owner:
+            if old is not None:
+                self.remove(key)
+            self._created[key] = live.view.namespace
+            if live.owner is not None:
+                self._owned[live.owner] = [*self.keys_of(live.owner), key]
+        self._changed[key] = self._cache[key] = live
+
+    def remove(self, key: str) -> None:
+        if (owner := self[key].owner) is not None:
+            self._owned[owner] = remaining = list(self.keys_of(owner))
+            remaining.remove(key)
+        if key in self._base.objects:
+            self._removed.add(key)
+        self._changed.pop(key, None)
+        self._created.pop(key, None)
+        self._cache[key] = None
+
+    def with_keys(self, keys: Iterable[str]) -> list[LivePod]:
+        return list(filter(None, map(self.get, keys)))
+
+    def values(self) -> Iterator[LivePod]:
+        """Yield all pods, which is slow in a large cluster."""
+        return filter(None, map(self.get, self))
+
+    def items(self) -> Iterator[tuple[str, LivePod]]:
+        return zip(self, self.values(), strict=True)
+
+    def objects(self) -> dict[str, Pod]:
+        """Return the Pod objects by key, as a snapshot holds them."""
+        pods = dict(self._base.objects)
+        for key in self._removed:
+            del pods[key]
+        pods.update((key, live.view.pod) for key, live in self._changed.items())
+        return pods
+
+    def owners(self) -> list[Owner]:
+        owners = filter(None, dict.fromkeys([*self._base.by_owner, *self._owned]))
+        return list(filter(self.keys_of, owners))
+
+    def keys_of(self, owner: Owner) -> Collection[str]:
+        keys = self._owned.get(owner)
+        return self._base.by_owner.get(owner, ()) if keys is None else keys
+
+    def in_namespace(self, namespace: str) -> list[LivePod]:
+        kept = filterfalse(self._removed.__contains__, self._base.by_namespace.get(namespace, ()))
+        created = [key for key, place in self._created.items() if place == namespace]
+        return self.with_keys([*kept, *created])
+
+    def on_nodes(self, names: Collection[str]) -> list[LivePod]:
+        keys = [key for name in sorted(names) for key in self._base.by_node.get(name, ())]
+        return [live for live in self._with_changed(keys) if live.node in names]
+
+    def unsettled(self) -> list[LivePod]:
+        """Return the pods that are not Ready, or are being deleted."""
+        pods = self._with_changed(self._base.unsettled)
+        return [live for live in pods if not live.ready or live.terminating]
+
+    def _with_changed(self, keys: Iterable[str]) -> list[LivePod]:
+        """Return the pods that an index of the snapshot has found, and the changed ones."""
+        kept = dict.fromkeys(filterfalse(self._removed.__contains__, keys))
+        return self.with_keys(kept | self._changed)

@@ -1,0 +1,48 @@
+"""SchedulerCache: the nodes and waiting pods of one simulation, as its scheduler sees them."""
+
+from collections.abc import Mapping
+
+from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.views import ClusterView
+from kschedx.snapshot.snapshot import Snapshot
+
+
+class SchedulerCache:
+    """Collects changed nodes until a view is needed, as each new view copies the list of nodes."""
+
+    def __init__(self, cluster: ClusterView) -> None:
+        self._cluster = cluster
+        self._changed: dict[str, NodeView] = {}
+
+    def view(self) -> ClusterView:
+        if self._changed:
+            self._cluster, self._changed = self._cluster.with_nodes(self._changed.values()), {}
+        return self._cluster
+
+    @property
+    def snapshot(self) -> Snapshot:
+        return self._cluster.snapshot
+
+    @property
+    def waiting(self) -> Mapping[str, PodView]:
+        return self._cluster.waiting
+
+    @property
+    def node_count(self) -> int:
+        return len(self._cluster.nodes)
+
+    def node(self, name: str) -> NodeView | None:
+        return self._changed.get(name) or self._cluster.nodes.get(name)
+
+    def update_node(self, node: NodeView) -> None:
+        self._changed[node.name] = node
+
+    def set_snapshot(self, snapshot: Snapshot) -> None:
+        self._cluster = self._cluster.with_snapshot(snapshot)
+
+    def put_waiting(self, pod: PodView) -> None:
+        self._cluster = self._cluster.with_waiting(pod)
+
+    def remove_waiting(self, key: str) -> None:
+        self._cluster = self._cluster.without_waiting(key)
