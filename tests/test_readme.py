@@ -120,7 +120,7 @@ def test_start_page_links_to_every_page() -> None:
     assert [name for name in sorted(files) if f"]({name})" not in start] == []
 
 
-def test_task_pages_begin_with_a_command() -> None:
+def test_task_pages_begin_with_a_command_and_its_screen() -> None:
     tasks = (ROOT / "docs" / "README.md").read_text().split("\n## ")[1]
     starts = {
         file: (ROOT / "docs" / file).read_text().split("\n\n")[:3]
@@ -131,7 +131,7 @@ def test_task_pages_begin_with_a_command() -> None:
     assert [
         file
         for file, blocks in starts.items()
-        if not any(block.startswith(("```console\n$ kschedx", "    ")) for block in blocks)
+        if not any(block.startswith("```console\n$ ") for block in blocks)
     ] == []
 
 

@@ -1,7 +1,7 @@
 """Each `console` block in the README and the manual shows what its command prints.
 
 A `yaml` block that begins with `# NAME.yaml` is a file for the commands after it. To write the
-output anew: `python -m tests.test_transcripts`.
+output anew: `python -m tests.test_transcripts`. The servers, `watch` and `mcp`, have own tests.
 """
 
 import contextlib
@@ -16,7 +16,9 @@ from tests.questions import ask
 
 ROOT = Path(__file__).parents[1]
 FILE = re.compile(r"^```yaml\n(# (\w+\.yaml)\n.*?)^```", re.M | re.S)
-TRANSCRIPT = re.compile(r"^```console\n\$ kschedx ([^\n]* example:[^\n]*)\n.*?^```", re.M | re.S)
+TRANSCRIPT = re.compile(
+    r"^```console\n\$ kschedx (?!watch|mcp)([^\n]* example:[^\n]*)\n.*?^```", re.M | re.S
+)
 PAGES = [
     page
     for page in (ROOT / "README.md", *sorted(ROOT.glob("docs/**/*.md")))

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 import sys
 from collections.abc import Iterable
 from pathlib import Path
@@ -380,3 +381,16 @@ def test_each_target_of_the_overview_can_be_asked_about() -> None:
     codes = [json.loads(text)["statements"][0]["code"] for _, text in got]
     assert codes == [each["code"] for each in entries]
     assert codes == ["preemption-will-help", "too-small", "held-by-gates"]
+
+
+def test_manual_shows_a_part_of_the_real_answer():
+    page = (Path(__file__).parents[2] / "docs/agents.md").read_text(encoding="utf-8")
+    found = re.search(r"mcp -f (\S+)\n--> (\w+) (.*?)\n<-- (.*?)```", page, re.S)
+    file, tool, given, shown = found.groups()
+
+    ((_, text),) = answers(file, [(tool, json.loads(given))])
+
+    real, shown = json.loads(text), json.loads(shown)
+    assert shown["answer"] == real["answer"]
+    for part in shown["statements"]:
+        assert any(part.items() <= whole.items() for whole in real["statements"])

@@ -285,3 +285,22 @@ def test_no_pod_of_an_earlier_reading_stays_in_memory() -> None:
         return sum(type(each) is PodView for each in gc.get_objects())
 
     assert views_after_a_reading() == views_after_a_reading()
+
+
+@pytest.mark.slow
+def test_manual_shows_the_real_output():
+    page = (Path(__file__).parents[2] / "docs/metrics.md").read_text(encoding="utf-8")
+    typed, change, _, _, metric = page.split("```")[1].splitlines()[1:]
+    command = [sys.executable, "-m", *typed.split()[1:], "--port=0"]
+
+    with subprocess.Popen(
+        command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+    ) as running:
+        try:
+            metrics = urlopen(running.stderr.readline().split()[-1]).read().decode()
+            printed = running.stdout.readline()
+        finally:
+            running.terminate()
+
+    assert printed.split()[1:] == change.split()[1:]  # without the time
+    assert metric in metrics.splitlines()

@@ -1,4 +1,4 @@
-"""The README shows what `check` prints for examples/repository.
+"""The README and the page on CI show what `check` prints for examples/repository.
 
 To write that screen anew: `python -m tests.repository.test_example`, with kustomize on PATH.
 """
@@ -17,6 +17,7 @@ from tests.repository.trees import git, needs_programs
 
 ROOT = Path(__file__).parents[2]
 README = ROOT / "README.md"
+PAGES = (README, ROOT / "docs/ci.md")
 TRANSCRIPT = re.compile(r"^(```console\n\$ cd (\S+)\n\$ kschedx ([^\n]*)\n)(.*?)^```", re.M | re.S)
 
 pytestmark = [needs_programs, pytest.mark.slow]
@@ -30,8 +31,9 @@ def with_current_output(page):
     return TRANSCRIPT.sub(transcript, page)
 
 
-def test_readme_shows_the_real_output():
-    page = README.read_text(encoding="utf-8")
+@pytest.mark.parametrize("path", PAGES, ids=lambda path: path.name)
+def test_page_shows_the_real_output(path):
+    page = path.read_text(encoding="utf-8")
 
     assert "error[unschedulable]" in TRANSCRIPT.search(page)[4]
     assert page == with_current_output(page), "run `make generated` with kustomize on PATH"
@@ -50,6 +52,7 @@ def test_example_passes_after_its_patch():
 
 if __name__ == "__main__":
     if shutil.which("kustomize"):
-        README.write_text(with_current_output(README.read_text(encoding="utf-8")), encoding="utf-8")
+        for each in PAGES:
+            each.write_text(with_current_output(each.read_text(encoding="utf-8")), encoding="utf-8")
     else:
         sys.stderr.write("kustomize is not on PATH, so the screen of check stays as it is\n")
