@@ -11,7 +11,6 @@ from functools import partial
 from operator import attrgetter
 from typing import Any, ClassVar, Final, TypeVar
 
-from kschedx.api.devices import ResourceClaimTemplate
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod, PodCondition
@@ -31,11 +30,8 @@ from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.cause import SnapshotLacks
-from kschedx.engine.causes.devices import DeviceClaimPending
 from kschedx.engine.causes.simulation import Unknown
 from kschedx.engine.queue import Change, PodEvent
-from kschedx.engine.traces import Verdict
 from kschedx.simulate.admission import SimulatedAdmission
 from kschedx.simulate.attachments import Attachments
 from kschedx.simulate.backoff import BlockedControllers
@@ -53,6 +49,7 @@ from kschedx.simulate.events import (
     EventQueue,
     SimulationEvent,
 )
+from kschedx.simulate.held_pods import why_held_is_unknown
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import RACING_KINDS, Choices, Race
 from kschedx.simulate.scheduler_cache import SchedulerCache
@@ -351,22 +348,10 @@ class World:
         held = self.scheduler.hold_verdict(live.view, self.cluster)
         served = any(other.serves(live.view) for other in self.batch_schedulers)
         if held is not None and not served and self.store.workload_of(live) in self.watched:
-            unknown = self._why_held_is_unknown(live, held)
+            unknown = why_held_is_unknown(live, held, self.snapshot)
             if unknown:
                 self.not_checked[live.key] = unknown
         self.queue.add(live.view, self.now, held=held is not None)
-
-    def _why_held_is_unknown(self, live: LivePod, held: Verdict) -> str:
-        """Return why kschedx cannot tell whether the scheduler will ever try this pod.
-
-        `held` says why the scheduler does not try the pod now, such as a scheduling gate. Return ""
-        if the pod is known to stay held back.
-        """
-        cause, namespace = held.causes[0], live.pod.namespace
-        read = self.snapshot.read(ResourceClaimTemplate, namespace)
-        if isinstance(cause, DeviceClaimPending) and not read:
-            return SnapshotLacks("ResourceClaimTemplate", namespace=namespace).sentence()
-        return "" if held.plugin else cause.sentence()
 
     def refusal_of(self, workload: Owner | None) -> CreationRefusal | None:
         """Return why the API server refuses the pods of a workload or of its ReplicaSets now."""

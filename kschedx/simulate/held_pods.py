@@ -1,0 +1,21 @@
+"""Pods that the scheduler does not try, and whether a simulation knows their fate."""
+
+from kschedx.api.devices import ResourceClaimTemplate
+from kschedx.engine.causes.cause import SnapshotLacks
+from kschedx.engine.causes.devices import DeviceClaimPending
+from kschedx.engine.traces import Verdict
+from kschedx.simulate.live_pod import LivePod
+from kschedx.snapshot.snapshot import Snapshot
+
+
+def why_held_is_unknown(live: LivePod, held: Verdict, snapshot: Snapshot) -> str:
+    """Return why kschedx cannot tell whether the scheduler will ever try this pod.
+
+    `held` says why the scheduler does not try the pod now, such as a scheduling gate. Return ""
+    if the pod is known to stay held back.
+    """
+    cause, namespace = held.causes[0], live.pod.namespace
+    read = snapshot.read(ResourceClaimTemplate, namespace)
+    if isinstance(cause, DeviceClaimPending) and not read:
+        return SnapshotLacks("ResourceClaimTemplate", namespace=namespace).sentence()
+    return "" if held.plugin else cause.sentence()
