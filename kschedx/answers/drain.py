@@ -37,7 +37,7 @@ from kschedx.scenarios.drain.fixes import (
     with_last_resort,
 )
 from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, DrainOptions
-from kschedx.scenarios.drain.lost_pods import lost_pod_fixes, refusal_fixes
+from kschedx.scenarios.drain.lost_pods import lost_pod_fixes, refusal_fixes, webhook_fixes
 from kschedx.scenarios.drain.maintenance import (
     NODE_DOWNTIME_SECONDS,
     Maintenance,
@@ -148,7 +148,10 @@ def simulate_drain(
     if plan.fixes and completes and (order == "both" or report.is_unsafe):
         accepted = refusal_fixes(simulated, simulated.refusals_of(worst.losing))
         placed = lost_pod_fixes(simulated, worst) or manual_fixes(simulated, worst)
-        return replace(report, fixes=(*accepted, *placed)[:MAX_FIXES])
+        fixes = (*accepted, *placed) or webhook_fixes(simulated, worst)
+        return replace(report, fixes=fixes[:MAX_FIXES])
+    if plan.fixes and not blockers and simulated.world.webhooks.doubted:
+        return replace(report, fixes=webhook_fixes(simulated, worst))
     return _with_fixes(report, blockers, end_state) if plan.fixes and blockers else report
 
 

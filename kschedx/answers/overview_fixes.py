@@ -54,8 +54,11 @@ def with_fixes(report: WhyReport, replays: AllReplays, answer_for: AnswerFor) ->
 
 def _with_fix(row: OverviewRow, full: WhyReport, replays: AllReplays) -> OverviewRow:
     """Add fix 1 of the first workload, and for several workloads its first fix that helps."""
-    row = replace(row, fix=full.first_fix)
-    helping = (fix for fix in full.numbered_fixes if NO_FIX not in fix.rows)
+    # The workload may also have Pending pods, whose fixes come first and belong to another row.
+    own = full.creation_fixes if row.faulty and not row.explanations else None
+    fixes = own.items if own and own.items else full.numbered_fixes
+    row = replace(row, fix=next(iter(fixes), None))
+    helping = (fix for fix in fixes if NO_FIX not in fix.rows)
     fix = next(helping, None) if row.owners[1:] else None
     if fix is None or not fix.replayed:
         return row

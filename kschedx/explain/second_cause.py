@@ -42,7 +42,11 @@ class Repair(Record):
         if after.situation not in _STAYS_PENDING:
             return None
         autoscaler = evidence.replay_autoscaler if pod != evidence.pod else None
-        return None if autoscaler and autoscaler(pod).adds else after
+        if autoscaler is None:
+            return after
+        search = evidence.pool_search and replace(evidence.pool_search, pod=pod, outcomes=None)
+        after = replace(after, replay_autoscaler=autoscaler, pool_search=search)
+        return None if autoscaler(pod).adds else after
 
     def _cluster(self, evidence: Evidence) -> ClusterView:
         """Return the cluster with the repair, which reaches the pod's waiting siblings too."""

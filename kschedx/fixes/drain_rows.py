@@ -26,7 +26,7 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, words: Wording) -> It
     if others := outcome.others_placed:
         yield Row(Label.RESULT, f"also schedules {words.pods(others)}", is_replayed=True)
     harm = DrainHarm(end_state, words, anyway)
-    yield from (*harm.serious(), *harm.usual(), *harm.doubts())
+    yield from (*harm.serious(), *harm.remaining(), *harm.usual(), *harm.doubts())
     breaks_more = set(outcome.broken_budgets) - set(baseline.broken_budgets)
     if breaks_more or set(outcome.victims) - set(baseline.victims):
         yield from eviction_rows(outcome, words)
@@ -55,6 +55,15 @@ class DrainHarm(Record, dict=True):
             yield _harm(f"{self._prefix}{text}")
         if waiting := list(filter(self._hides_pending_pod, self.end_state.workloads)):
             yield _harm(f"an evicted pod of {self._names(waiting)} stays Pending{self._meanwhile}")
+
+    def remaining(self) -> Iterator[Row]:
+        """Yield a reminder of the evicted pods that stay Pending with and without the fix."""
+        waiting = (
+            each for each in self.end_state.workloads if each.pending and not each.not_checked
+        )
+        losing = (each for each in waiting if each.ready_after < each.ready_before)
+        if same := [each for each in losing if each not in self._losing]:
+            yield _harm(f"evicted pods of {self._names(same)} still stay Pending")
 
     def usual(self) -> Iterator[Row]:
         """Yield the harm that any drain may do: fewer Ready pods, and lost emptyDir data."""
@@ -101,6 +110,8 @@ class DrainHarm(Record, dict=True):
 
         def dips(each: Outcome) -> bool:
             other = self._without.get(each.workload)
+            if other and each.ready_after and not other.ready_after:
+                other = None  # the fix only shortens its downtime
             most = other.lowest_ready if other else each.ready_before
             return each.lowest_ready < min(each.ready_before, each.ready_after, most)
 

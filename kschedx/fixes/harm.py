@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, S
 from typing import TYPE_CHECKING, Any, Final, TypeGuard
 
 from kschedx.api.node import Taint
-from kschedx.api.pod import Pod
+from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
@@ -344,11 +344,24 @@ def _pod_affinity_harm(edit: DropPodAffinity, pod: Pod, cluster: ClusterView) ->
 
 
 def _platform_label_harm(
-    edit: DropNodeSelector | DropNodeAffinity | WidenNodeAffinity, *_: object
+    edit: DropNodeSelector | DropNodeAffinity | WidenNodeAffinity, pod: Pod, cluster: ClusterView
 ) -> Iterator[str]:
     keys = edit.keys if isinstance(edit, DropNodeAffinity) else (edit.key,)
-    if any(key in _PLATFORM_LABELS for key in keys):
+    if any(key in _PLATFORM_LABELS for key in keys) and not _has_run_with(edit, pod, cluster):
         yield "its image may not run there"
+
+
+def _has_run_with(edit: PodEdit, pod: Pod, cluster: ClusterView) -> bool:
+    """Return whether a Ready pod of the workload has the same images, and the edited rules."""
+
+    def traits(spec: PodSpec) -> object:
+        images = [each.image for each in (*spec.init_containers, *spec.containers)]
+        return images, spec.node_selector, spec.required_nodes
+
+    item, wanted = template_owner(pod, cluster.snapshot), traits(edit.apply_to_pod(pod).spec)
+    siblings = pods_of(cluster.snapshot.as_read or cluster.snapshot, item) if item else ()
+    has_images = all(each.image for each in pod.spec.containers)
+    return has_images and any(each.ready and traits(each.spec) == wanted for each in siblings)
 
 
 def _label_harm(edit: LabelNode, pod: Pod, cluster: ClusterView) -> Iterator[str]:

@@ -11,6 +11,7 @@ from kschedx.cluster.ownership import template_source_of
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.deletions import RecreatePods
+from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import APPLY
 from kschedx.fixes.fix import Fix, for_manifests
 from kschedx.gate.applied import Applied
@@ -197,11 +198,13 @@ def _detail_rows(run: RolloutRun) -> Iterator[Row]:
 def first_full_fix(result: RolloutResult) -> tuple[Fix, ...]:
     """Return the first fix with which the rollout completes, or else a manual step, or nothing.
 
-    If that needs somebody's consent, one that the author can make alone follows.
+    If that needs somebody's consent, one that the author can make alone follows. So does a
+    change of a NodePool, with which the pod could keep its rules.
     """
     full = [for_manifests(fix) for fix in result.fixes if fix.complete or not fix.replayed]
     own = own_fix(full)
-    return tuple(_after_apply(fix) for fix in full if fix is full[0] or fix is own)
+    pools = [fix for fix in full if not fix.replayed and fix.approach is Approach.ADD_CAPACITY]
+    return tuple(_after_apply(fix) for fix in full if fix in (full[0], own, *pools))
 
 
 def _after_apply(fix: Fix) -> Fix:

@@ -88,7 +88,7 @@ class OverviewRow(Record):
     fix_for_all: Hidden[Fix | None] = None
     """The change that helps the pods of all the workloads."""
     fix: Fix | None = None
-    """Fix 1 of the full answer for the first workload; null except in the most urgent rows."""
+    """The first fix for this cause in the first workload's answer; null in less urgent rows."""
     is_old: Hidden[bool] = False
     """Whether all its pods have waited for about a day or more."""
     is_critical: Hidden[bool] = False

@@ -140,7 +140,8 @@ class MoreRoom(Record, dict=True):
             edit_now = replace(edit, in_zone=edit.in_zone or needs_zone(pod.pod, self.cluster))
             if edit not in added:
                 if all(edit.name != other.name for other in added):
-                    return *edits, edit_now
+                    # A higher maximum adds no node, as no pod waits for it yet.
+                    return *edits, replace(edit_now, by_minimum=True)
                 continue
             more = replace(edit_now, count=edit.count + min(edit.count, room))
             return tuple(more if each is edit else each for each in edits)

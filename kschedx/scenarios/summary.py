@@ -67,7 +67,8 @@ def webhook_rows(world: World) -> Iterator[Row]:
     """Yield the harm to all other workloads if a webhook loses its last Ready pod."""
     down = sorted({each.webhook.name for each in world.webhooks.without_endpoint()})
     brief = sorted(world.webhooks.interrupted.keys() - down)
-    for names, when in ((down, "from then on"), (brief, "for a moment")):
+    worst = ", or for good if it refuses its own new pod" if world.webhooks.doubted else ""
+    for names, when in ((down, "from then on"), (brief, f"for a moment{worst}")):
         if names:
             hooks = noun_and_names("admission webhook", names)
             yield Row(

@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.setup import control_plane_of
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.statefulset import StatefulSet
@@ -114,6 +115,31 @@ def test_stuck_drain_begins_with_the_outage_and_fixes_both() -> None:
     assert found.outcome == "stuck"
     assert found.screen.verdict.startswith("No: StatefulSet default/db would be down, and ")
     assert found.fixes[0] == ["add-node", *found.fixes[1]]
+    with_node, without = (fix.rows["Harm"] for fix in found.screen.fixes[:2])
+    assert "db is down for a moment" in with_node
+    assert "db still stay Pending" in without
+
+
+def test_restart_beside_a_crashing_pod_comes_after_its_repair():
+    web = deployment("web", "100m", "n1", "n2", "n2", "n2")
+    crashes = {"name": "c", "restartCount": 9, "state": {"waiting": {"reason": "CrashLoopBackOff"}}}
+    web[-1]["status"] |= {
+        "conditions": [{"type": "Ready", "status": "False"}],
+        "containerStatuses": [crashes],
+    }
+
+    found = answer([pool("aa"), web, budget("web", "web", maxUnavailable=1)], "simulate-drain n1")
+
+    assert found.fixes[:2] == [["manual-step"], ["restart-elsewhere"]]
+    assert "unlike web-old-3" in found.screen.fixes[1].rows["Unsure"]
+
+
+def test_node_for_a_drain_does_not_wait_for_the_autoscaler():
+    db = with_volumes(stateful_set("db", "1", "n1"), ZONE, "a")
+
+    report = simulate_drain(cluster(pool("ab"), db), ["n1"], choice(), DrainPlan())
+
+    assert [edit.by_minimum for edit in report.fixes[0].edits] == [True]
 
 
 def test_stuck_rollout_begins_with_the_outage_and_fixes_both() -> None:

@@ -276,3 +276,24 @@ def test_request_that_no_node_can_meet_is_cut_only_to_the_size_of_a_new_one(card
     found = card([node_pool(cpu=100), busy, *workload(0)], *upgrade)
 
     assert "+ cpu: 3900m" in found["fixes"]
+
+
+def test_limit_is_the_second_cause_beside_a_missing_claim(card):
+    objects = list(workload(1))
+    volume = {"name": "data", "persistentVolumeClaim": {"claimName": "lost"}}
+    objects[-1]["spec"] = objects[-1]["spec"] | {"volumes": [volume]}
+
+    found = card([node_pool(), *objects])
+
+    assert found.lacks({"Then": "at its cpu limit", "2": f"{LIMIT} from 4 to 8"}) == []
+
+
+def test_new_architecture_is_taken_back_or_gets_a_node_pool(card, tmp_path):
+    key, pool, new = "kubernetes.io/arch", node_pool(cpu=40), tmp_path / "new.json"
+    rule = {"key": key, "operator": "In", "values": ["amd64"]}
+    pool["spec"]["template"]["spec"]["requirements"].append(rule)
+    new.write_text(json.dumps(next(workload(0, {key: "arm64"}))))
+
+    found = card([pool, *workload(0)], "simulate-upgrade", "sts/web", "--to", str(new))
+
+    assert found.lacks({"1": f"Remove {key}=arm64", "2 In git": "+ values: [arm64]"}) == []

@@ -56,3 +56,12 @@ if __name__ == "__main__":
             each.write_text(with_current_output(each.read_text(encoding="utf-8")), encoding="utf-8")
     else:
         sys.stderr.write("kustomize is not on PATH, so the screen of check stays as it is\n")
+
+
+def test_snapshot_in_the_checkout_is_no_manifest():
+    shutil.copytree(ROOT / "examples/repository", ".", dirs_exist_ok=True)
+    before = ask("check", ".", "--no-cluster")
+
+    assert ask("snapshot", "cluster.json", "-f", "example:shop").code == 0
+
+    assert ask("check", ".", "--no-cluster") == before

@@ -124,6 +124,23 @@ def test_drain_takes_the_webhook_down(spec, own_namespace, expected, losing, tmp
     assert f"{HOOK} are refused {when}" in " ".join(report["warnings"])
 
 
+@pytest.mark.parametrize("own_namespace", [{}, MESHED])
+def test_second_pod_keeps_the_webhook_up(own_namespace, tmp_path):
+    said = words(answer(tmp_path, "simulate-drain", with_webhook_on_n1({}, own_namespace)))
+
+    assert "kubectl scale deployment/hook -n other --replicas=2" in said
+    assert ("or for good" in said) == bool(own_namespace)
+
+
+def test_one_webhook_that_refuses_two_workloads_gets_one_fix(tmp_path):
+    apps = [each for name in "ab" for each in running(template(name, "100m"), {})]
+    objects = [*NODES, *apps, *refused_neighbour("other"), *BOTH, injector()]
+
+    report = json.loads(answer(tmp_path, "simulate-drain", objects, "-o", "json").out)
+
+    assert (len(report["harmed"]), len(report["fixes"])) == (2, 1)
+
+
 def test_drain_of_a_webhook_that_may_fail_refuses_nothing(tmp_path):
     objects = with_webhook_on_n1(QUICK, MESHED, failurePolicy="Ignore")
 

@@ -35,10 +35,22 @@ def with_node_pool_edit(
     pool = snapshot.get(NodePool, names[0]) if len(names) == 1 else None
     if pool is None or scale_up.autoscaler != KARPENTER:
         return step
+    if scale_up.obstacle is Obstacle.NO_MACHINE:
+        diff, notes = _more_machines(pool), list[Row]()
+    else:
+        diff, notes = _edit_against(nearest.reason if nearest else None, pool, evidence)
+    if diff is None:
+        return step
+    if source := managed_by(pool, snapshot):
+        notes.append(source_row(source))
+    return replace(step, diff=diff, notes=(*step.notes, *notes))
+
+
+def _edit_against(
+    reason: Reason | None, pool: NodePool, evidence: Evidence
+) -> tuple[Diff | None, list[Row]]:
     diff, notes = None, list[Row]()
-    match nearest and nearest.reason:
-        case _ if scale_up.obstacle is Obstacle.NO_MACHINE:
-            diff = _more_machines(pool)
+    match reason:
         case Reason(Why.LIMIT_OF_ZERO, (str(resource), *_)):
             diff, notes = _higher_limit(pool, resource), [_SWITCHED_OFF]
         case Reason(Why.LIMIT | Why.LIMIT_FOR_POD, (str(resource), *_)):
@@ -48,21 +60,28 @@ def with_node_pool_edit(
         case Reason(Why.POD_LABEL_UNDEFINED, (str(key),)):
             label, path = {key: _required_value(key, evidence.pod)}, "spec.template.metadata.labels"
             diff = diff_of(f"A copy of NodePool {pool.name}", {}, label, path)
+        case Reason(Why.POD_LABEL_CLASH, (str(key), *_)):
+            diff = _copy_with(pool, key, _required_value(key, evidence.pod))
+            notes += [Row(Label.NOTE, "the copy's other requirements must allow such machines")]
         case Reason(Why.NO_SUBNET) | Reason(Why.NOT_FOR_SALE, (_, _, (_, *_))):
             node_class = pool.spec.template.spec.node_class_ref
             name = f"{node_class.kind} {node_class.name}"
             diff = field_diff(name, "spec.subnetSelectorTerms", [], [{"id": _SUBNET}])
             notes += lookup_rows(AWS, _SUBNET, cluster_names(AWS, evidence.cluster))
-    if diff is None:
-        return step
-    if source := managed_by(pool, snapshot):
-        notes.append(source_row(source))
-    return replace(step, diff=diff, notes=(*step.notes, *notes))
+    return diff, notes
 
 
 def _higher_limit(pool: NodePool, resource: str) -> Diff:
     before = {resource: pool.spec.limits.get(resource)}
     return diff_of(f"NodePool {pool.name}", before, {resource: "HIGHER_LIMIT"}, "spec.limits")
+
+
+def _copy_with(pool: NodePool, key: str, value: str) -> Diff | None:
+    for rule in pool.spec.template.spec.requirements:
+        if (rule.key, rule.operator) == (key, IN):
+            path = f"spec.template.spec.requirements[{key}].values"
+            return field_diff(f"A copy of NodePool {pool.name}", path, list(rule.values), [value])
+    return None
 
 
 def _more_machines(pool: NodePool) -> Diff | None:

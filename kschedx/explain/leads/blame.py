@@ -62,7 +62,7 @@ _DEADLOCK_CHECKS: Final = {
 _RESTART_KUBELET: Final = "ssh ITS_ADDRESS sudo systemctl restart kubelet"
 _NAMESPACE_NAME: Final = "kubernetes.io/metadata.name"
 _REPAIRS: Final = {
-    OUT_OF_MEMORY: "Give {} a higher memory limit",
+    OUT_OF_MEMORY: "Give {} a higher memory limit, as it was OOMKilled",
     LOST_SANDBOX: "Check the container runtime of {1}, as {0} gets no sandbox there either",
 }
 """The remedy for a state of an actor's pod, with the actor's name and its node."""

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
+from kschedx.cluster.ownership import pods_of, replica_sets_of
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.refusal_rows import class_rows, refusal_reason, refusal_rows
@@ -17,6 +18,7 @@ from kschedx.gate.new_pods import counted_pods, wanted_pods
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.gate.targets import SAME, CheckTarget
 from kschedx.snapshot.admission.validation import immutable_in_workload
+from kschedx.snapshot.snapshot import key_of
 
 
 class PodsNotCreated(CheckRule):
@@ -128,6 +130,12 @@ def _fixes(target: CheckTarget, applied: Applied) -> tuple[Fix, ...]:
     from kschedx.scenarios.refused import RefusalProblem
 
     assert target.workload is not None
-    owner = recorded_for(target, applied.before)
-    problem = RefusalProblem(target.workload, applied.after, applied.control_plane, None, owner)
+    owner, snapshot = recorded_for(target, applied.before), applied.after
+    if target.before is None:  # the fix comes before its first pod
+        for item in (
+            *pods_of(snapshot, target.workload),
+            *replica_sets_of(snapshot, target.workload),
+        ):
+            snapshot = snapshot.without_object(type(item), key_of(item))
+    problem = RefusalProblem(target.workload, snapshot, applied.control_plane, None, owner)
     return tuple(map(for_manifests, problem.fixes().items[:2]))

@@ -7,6 +7,7 @@ from kschedx.api.record import replace
 from kschedx.cluster.clock import format_duration, grace_period
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.rows import Label, Row
+from kschedx.fixes.edits.drains import RestartElsewhere
 from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.moves import moved_pods
 from kschedx.scenarios.drain.description import describe
@@ -69,3 +70,9 @@ def long_grace_period(
         if live and least_seconds <= grace_period(live.pod) <= run.seconds:
             grace = f"has a grace period of {format_duration(grace_period(live.pod))}"
             yield Row(Label.NOTE, f"may take long: {name_pods([live], world)} {grace}")
+
+
+def restarted_failing_pods(edits: Edits, before: InitialState) -> list[LivePod]:
+    """Return the failing pods of the workloads that a fix restarts. Their fault may recur."""
+    owners = (edit.owner for edit in edits if isinstance(edit, RestartElsewhere))
+    return [live for owner in owners for live in before.unready.of(owner)]

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.record import cached_property, replace
+from kschedx.api.words import few_names
 from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.fixes.advice import advise
@@ -18,7 +19,7 @@ from kschedx.fixes.edits.moves import MovePod
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.harm import drain_harm, harm
 from kschedx.fixes.search import FixProblem, SearchLimits, search
-from kschedx.scenarios.drain.damage import long_grace_period, outcome_of
+from kschedx.scenarios.drain.damage import long_grace_period, outcome_of, restarted_failing_pods
 from kschedx.scenarios.drain.description import describe
 from kschedx.scenarios.drain.kubectl import (
     NEEDED_OPTION,
@@ -299,9 +300,11 @@ class _DrainProblem(FixProblem[DrainTrial]):
         )
         live, before = self.stuck.blocked[0].pod, self.stuck.world.initial
         outcome = outcome_of(simulated, end_state, live, before, trial.edits)
-        assumed = ("pods stop well within their grace periods",) if stops_quickly else ()
+        assumed = ["pods stop well within their grace periods"] if stops_quickly else []
+        if names := [each.pod.name for each in restarted_failing_pods(trial.edits, before)]:
+            assumed.append(f"the new pods become Ready, unlike {few_names(names)}")
         fix = Fix(trial.edits, harm=reason).described(warning, slow)
-        fix = fix.with_outcome(replace(outcome, assumptions=assumed))
+        fix = fix.with_outcome(replace(outcome, assumptions=tuple(assumed)))
         steps = (
             # The budget still makes the drain wait for the pods that do get Ready.
             replace(edit, waits=False).linked_step(live.pod, before.cluster)

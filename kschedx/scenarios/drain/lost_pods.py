@@ -8,9 +8,13 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.record import replace
+from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import Owner, rollable_owner
+from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.advice import advise
+from kschedx.fixes.edits.drains import AddReplicaForDrain
 from kschedx.fixes.edits.edit import Edits, apply_to_workload, are_supported
 from kschedx.fixes.edits.placement import HonorTaints
 from kschedx.fixes.fix import Fix, Fixes, steps
@@ -20,12 +24,13 @@ from kschedx.scenarios.drain.maintenance import Maintenance, SimulatedMaintenanc
 from kschedx.scenarios.drain.report import DrainRun
 from kschedx.scenarios.more_room import Ending, MoreRoom
 from kschedx.scenarios.pending_pod import evidence_of
+from kschedx.scenarios.rollout.change import with_replicas
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.outcome import DrainEndState
 from kschedx.simulate.webhook_endpoints import EndpointRefusal
 from kschedx.simulate.world import World
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _MAX_NEW_NODES: Final = 200
 _MAX_REFUSED: Final = 2
@@ -41,13 +46,46 @@ def refusal_fixes(simulated: SimulatedMaintenance, owners: Iterable[Owner]) -> I
 
     # The webhook's own pod needs the fix then.
     owners = (o for o in owners if not isinstance(simulated.world.refusal_of(o), EndpointRefusal))
-    for number, owner in enumerate(islice(owners, _MAX_REFUSED)):
+    actions: set[str] = set()
+    for owner in islice(owners, _MAX_REFUSED):
         from kschedx.scenarios.refused import RefusalProblem
 
         item = simulated.world.initial.store.workloads[owner]
         problem = RefusalProblem(item, plan.snapshot, plan.control_plane, scenario=drain)
         for fix in problem.fixes(new=False, namespace="").items[:1]:
-            yield replace(fix, is_for_second_cause=number > 0)
+            if fix.action not in actions:  # one webhook may refuse them all
+                yield replace(fix, is_for_second_cause=bool(actions))
+            actions.add(fix.action)
+
+
+def webhook_fixes(simulated: SimulatedMaintenance, run: DrainRun) -> tuple[Fix, ...]:
+    """Return the fix that gives each webhook which loses its last Ready pod one more beforehand."""
+    plan, before = simulated.maintenance, simulated.world.initial
+    lost = (w for w in before.webhooks if w.webhook.name in simulated.world.webhooks.interrupted)
+    pods = before.store.pods.with_keys(served.pods[0] for served in lost)
+    owners = (
+        rollable_owner(p.pod, plan.snapshot)
+        for p in pods
+        if not operator_of_pod(p.pod, plan.snapshot)
+    )
+    items = {key_of(item): item for item in owners if isinstance(item, Deployment)}
+    if not items:
+        return ()
+    scaled = (with_replicas(item, item.replicas + 1) for item in items.values())
+    after = replace(plan, first=(*plan.first, *scaled)).simulate(simulated.choices.repeat())
+    end_state, live = describe(after).end_state, pods[0]
+    if after.world.webhooks.interrupted or after.unfinished or not end_state.completes:
+        return ()
+    nodes = () if plan.replacement else plan.nodes
+    edits = tuple(
+        AddReplicaForDrain(item.kind, key, item.replicas, item.replicas + 1, nodes=nodes)
+        for key, item in items.items()
+    )
+    fix = Fix(edits, steps=tuple(edit.linked_step(live.pod, before.cluster) for edit in edits))
+    fix = fix.with_outcome(outcome_of(after, end_state, live, before, edits))
+    fix = fix.with_rows(Row(Label.RESULT, "the webhook keeps a Ready pod", is_replayed=True))
+    baseline = outcome_of(simulated, replace(run.end_state, completes=False), live, before)
+    return advise(Fixes((fix,)), live.pod, before.cluster, namespace="", baseline=baseline).items
 
 
 def lost_pod_fixes(

@@ -20,6 +20,7 @@ from kschedx.fixes.edits.drains import cordon
 from kschedx.fixes.edits.edit import Cost
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix
+from kschedx.scenarios.drain.damage import restarted_failing_pods
 from kschedx.scenarios.drain.kubectl import BlockReason
 from kschedx.scenarios.drain.local_data import tied_node
 from kschedx.scenarios.drain.maintenance import NodeReturn, SimulatedMaintenance
@@ -42,7 +43,8 @@ def with_first_step(simulated: SimulatedMaintenance, fixes: tuple[Fix, ...]) -> 
     # A Pending pod needs no advice if a tested fix gets past it without giving anything up.
     has_fix = any(fix.replayed and fix.cost <= Cost.NODE_ADDED for fix in fixes)
     advice = map(Fix.of_manual_step, islice(_first_steps(simulated, has_fix=has_fix), 1))
-    free = [fix for fix in fixes if fix.cost <= Cost.REPAIRED]
+    safe = (fix for fix in fixes if not restarted_failing_pods(fix.edits, simulated.world.initial))
+    free = [fix for fix in safe if fix.cost <= Cost.REPAIRED]
     if free:  # the same fix with room for the pods that it leaves Pending stays before it
         before = fixes[: fixes.index(free[0])]
         free[:0] = (fix for fix in before if set(free[0].edits) < set(fix.edits))

@@ -27,7 +27,7 @@ from kschedx.fixes.amounts import fitted
 from kschedx.fixes.candidates import MAX_USER_PRIORITY
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods
-from kschedx.fixes.edits.edit import Approach, Edits, are_supported
+from kschedx.fixes.edits.edit import Approach, Edits, PodEdit, are_supported
 from kschedx.fixes.edits.holds import HoldNewPods, HoldPods
 from kschedx.fixes.edits.moves import held_pods, moved_pods
 from kschedx.fixes.edits.placement import CountOwnRevision, HonorTaints, KeepOnOneNode, is_hard
@@ -49,6 +49,7 @@ from kschedx.scenarios.rollout.report import (
 from kschedx.scenarios.rollout.stuck_rollout import (
     StuckRollout,
     fixes_of_pending_pod,
+    node_pool_steps,
     steps_for_stuck_pod,
 )
 from kschedx.simulate.controllers.kinds import controller_of
@@ -86,7 +87,12 @@ def rollout_fixes(stuck: StuckRollout) -> RolloutFixes:
     problem = RolloutFixProblem(stuck)
     fixes = search(problem, SearchLimits(max_per_kind=1))
     found = problem.with_runs(problem.advise(fixes, stuck.pod, stuck.cluster))
-    manual = map(Fix.of_manual_step, () if found.items else steps_for_stuck_pod(stuck))
+    edits = (edit for fix in found.items for edit in fix.edits)
+    only_drops_rules = all(isinstance(edit, PodEdit) and not edit.corrects for edit in edits)
+    advice = list(node_pool_steps(stuck)) if only_drops_rules else []
+    manual = map(
+        Fix.of_manual_step, advice if advice or found.items else steps_for_stuck_pod(stuck)
+    )
     return replace(found, items=(*found.items, *manual))
 
 
@@ -127,6 +133,10 @@ class RolloutFixProblem(FixProblem[Trial]):
 
     def _later_obstacles(self) -> Iterator[Row]:
         for evidence in list(self._obstacles.values())[1:]:
+            if (left := evidence.funnel.left_nodes) and self.stuck.cluster.nodes.keys().isdisjoint(
+                left
+            ):
+                continue  # only the nodes of a fix are too few
             pod = evidence.pod.name if self.stuck.item.has_ordinals else "a later pod"
             summary = pending_summary(evidence, pod)
             yield Row(Label.THEN, f"{summary.symptom}: {summary.cause}", is_replayed=True)

@@ -19,7 +19,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability
 from kschedx.fixes import checks
 from kschedx.fixes.commands import kschedx, kubectl
-from kschedx.fixes.edits.edit import Edit, Edits, PodEdit, apply_all, apply_to_workload
+from kschedx.fixes.edits.edit import Approach, Edit, Edits, PodEdit, apply_all, apply_to_workload
 from kschedx.fixes.edits.holds import HoldNewPods
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.nodes import NodeEdit
@@ -237,3 +237,18 @@ def steps_for_stuck_pod(stuck: StuckRollout) -> Iterator[ManualStep]:
         for step in islice(changes, 1):
             names_pod = found.evidence.pod.name in step.confirm.replace("/", " ").split()
             yield replace(step, command="", confirm="" if names_pod else step.confirm)
+
+
+def node_pool_steps(stuck: StuckRollout) -> Iterator[ManualStep]:
+    """Yield the change of a NodePool that lets the Pending pod keep its rules."""
+    scale_up = stuck.pending.evidence.scale_up if stuck.pending else None
+    if stuck.pending and scale_up and scale_up.pool_advice:
+        from kschedx.explain.autoscaling.node_pool_steps import with_node_pool_edit
+
+        step = ManualStep(
+            scale_up.pool_advice,
+            result="Karpenter can add a node for the pod",
+            approach=Approach.ADD_CAPACITY,
+        )
+        if (step := with_node_pool_edit(step, scale_up, stuck.pending.evidence)).diff:
+            yield step

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from kschedx.api.errors import KschedxError, UsageError
+from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.record import Record
 from kschedx.snapshot.files import archives, bundles
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
@@ -29,6 +30,9 @@ All other files in a folder are read only if they have a JSON or YAML suffix.
 _EXAMPLES: Final = Path(__file__).parents[2] / "examples"
 MANIFEST_SUFFIXES: Final = (".json", ".yaml", ".yml")
 ENCRYPTED: Final = "an encrypted file is not read"
+_SNAPSHOT: Final = lazy_compile(
+    rb'\{"apiVersion":"v1","kind":"List","metadata":\{"annotations":\{"kschedx\.io/'
+)
 _FIRST_BYTES: Final = frozenset(
     bytes((code,)) for code in b"{[#-% \n" + string.ascii_letters.encode()
 )
@@ -134,7 +138,8 @@ def _documents_below(folder: Path, limit: Limit, *, manifests: bool) -> Iterator
             yield Document(str(path), b"", gap=ENCRYPTED)
         else:
             text = tree.content(relative, _text(content, str(path), limit))
-            yield Document(str(path), text, discovered=True, place=tree.place(relative))
+            if not (manifests and _SNAPSHOT.match(text)):  # a pipeline may save it in the checkout
+                yield Document(str(path), text, discovered=True, place=tree.place(relative))
 
 
 def repository_around(folder: Path) -> Path | None:
