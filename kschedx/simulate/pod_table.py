@@ -79,12 +79,12 @@ class PodTable:
     def with_keys(self, keys: Iterable[str]) -> list[LivePod]:
         return list(filter(None, map(self.get, keys)))
 
-    def values(self) -> Iterator[LivePod]:
-        """Yield all pods, which is slow in a large cluster."""
-        return filter(None, map(self.get, self))
+    def values(self) -> list[LivePod]:
+        """Return all pods, which is slow in a large cluster."""
+        return self.with_keys(self)
 
-    def items(self) -> Iterator[tuple[str, LivePod]]:
-        return zip(self, self.values(), strict=True)
+    def items(self) -> list[tuple[str, LivePod]]:
+        return list(zip(self, self.values(), strict=True))
 
     def objects(self) -> dict[str, Pod]:
         """Return the Pod objects by key, as a snapshot holds them."""
