@@ -13,6 +13,7 @@ from kschedx.api.node import Node
 from kschedx.api.record import replace
 from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.cluster.missing_facts import assumed_no_quota
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.additions import assumed_additions
@@ -98,6 +99,7 @@ def check(  # noqa: PLR0913
         *snapshot.warnings,
         *setup.scheduler.doubts,
         *delivery.limits(failing),
+        *(() if failing or not applied.targets else assumed_no_quota(snapshot)),
         *assumed_additions(applied, reported),
     )
     judged = {finding.object for finding in new if finding.rule != NotChecked.code}

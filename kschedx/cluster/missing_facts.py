@@ -32,6 +32,12 @@ def unseen_pods(snapshot: Snapshot) -> str:
     return "the input has the pods of only some namespaces" if as_read.lacks_pods else ""
 
 
+def assumed_no_quota(snapshot: Snapshot) -> Iterator[str]:
+    """Yield a clause if a file does not tell whether it lacks quotas or the cluster does."""
+    if not (snapshot.read(ResourceQuota) or ResourceQuota.kind_name in snapshot.unread):
+        yield "the input has no ResourceQuota, so the check assumes that the cluster has none"
+
+
 def missing_fact(pod: Pod, source: Object, snapshot: Snapshot) -> str:
     """Return a clause on why a new pod may fail although it runs in a simulation; else empty.
 

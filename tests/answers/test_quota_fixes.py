@@ -1,8 +1,10 @@
-"""The fix for a full quota belongs to the pods that the quota refuses."""
+"""What answers say of quotas: the fix for a full one, and the assumption that there is none."""
 
 import json
 
-from tests.cluster.mutations.meshes import NODES, answer, new_workload, quota, words
+import pytest
+
+from tests.cluster.mutations.meshes import NODES, answer, new_workload, quota, web, words
 from tests.simulate.clusters import deployment, node
 
 
@@ -25,3 +27,12 @@ def test_fix_for_a_new_workload_replaces_no_pod(tmp_path):
 
     assert "from 1000m to 900m" in said
     assert "drops from" not in said
+
+
+@pytest.mark.parametrize(
+    ("complete", "quotas", "says"), [("", [], True), ("true", [], False), ("", [quota("9")], False)]
+)
+def test_pass_says_that_it_has_seen_no_quota(complete, quotas, says, tmp_path):
+    said = answer(tmp_path, "check", [*NODES, *web(), *quotas], complete=complete)
+
+    assert (said.code, "has no ResourceQuota" in words(said)) == (0, says)
