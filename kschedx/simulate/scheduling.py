@@ -203,6 +203,7 @@ def record_failure(world: World, live: LivePod, decision: Decision) -> None:
     """Record a failed attempt, if the pod belongs to a workload under test."""
     if world.store.workload_of(live) in world.watched:
         world.record("unschedulable", live, causes=decision.causes, nodes=decision.node_count)
+        world.last_failures[live.key] = world.events[-1]
 
 
 def _pick_node(world: World, live: LivePod, winners: tuple[str, ...]) -> str:
@@ -263,9 +264,8 @@ def why_pending(world: World, live: LivePod) -> str:
 
     If the scheduler has tried the pod, the reason comes from the latest attempt.
     """
-    for event in reversed(world.events):
-        if event.pod.key == live.key and event.code == "unschedulable":
-            return format_rejection(event.facts["causes"], event.facts["nodes"])
+    if event := world.last_failures.get(live.key):
+        return format_rejection(event.facts["causes"], event.facts["nodes"])
     held = world.scheduler.hold_verdict(live.view, world.cluster)
     if held is not None and held.causes:
         return held.causes[0].sentence()

@@ -149,6 +149,8 @@ class World:
         self.unsimulated_pods: dict[Owner, int] = {}
         """Number of pods of each controller that are only counted, not simulated."""
         self.events: list[SimulationEvent] = []
+        self.last_failures: dict[str, SimulationEvent] = {}
+        """The latest event on a failed scheduling attempt, by pod."""
         self.changes: list[tuple[Seconds, int]] = []
         """One entry for each time that the workloads under test were changed.
 
@@ -334,8 +336,8 @@ class World:
     @property
     def is_idle(self) -> bool:
         """Whether the cluster is idle, apart from retries by clients such as kubectl."""
-        no_retry_due = self.queue.next_event_at(self.pods_changed_at) is None
-        return no_retry_due and self.event_queue.has_only_client_events
+        is_quiet = self.event_queue.has_only_client_events
+        return is_quiet and self.queue.next_event_at(self.pods_changed_at) is None
 
     # Pods
 
