@@ -312,7 +312,7 @@ class AddNode(Edit):
         large = {}
         for name in (CPU, MEMORY):
             limits = (node.allocatable.get(name, 0) for node in selected)
-            if asked.get(name, 0) > min([like.allocatable.get(name, 0) // 2, *limits]):
+            if name in asked and asked[name] > min([like.allocatable.get(name, 0) // 2, *limits]):
                 needed = asked[name] + taken.requested.get(name, 0)
                 large[name] = needed + -needed % _ROUND_AMOUNTS[name]
         return large
