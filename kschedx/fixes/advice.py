@@ -237,6 +237,9 @@ def _effect_rows(fix: Fix, words: Wording, restart: Restart) -> Iterator[Row]:
     else:
         rollout = Rollout.NEW if restart.starts_rollout else Rollout.RUNNING
         yield from outcome_rows(fix.outcome, words, rollout, _where(fix))
+        spares = words.baseline and words.baseline.victims and not fix.outcome.harm.most
+        if spares and AddNode.code in fix.codes and not words.new:
+            yield Row(Label.UNSURE, "until the new nodes are Ready, the evictions may still happen")
 
 
 def _where(fix: Fix) -> str:

@@ -134,10 +134,13 @@ class Experiment(Record, dict=True):
         if self.late:
             yield self._run(self.control_plane.without_ties, Choices(), self.late)[1]
         now, old = world.initial.cluster.nodes, self.before.cluster.nodes
-        if first.others_placed and len(old) + 1 < len(now) <= chance.MAX_NODES:
-            # Nodes join one by one, and the back-off may let other pods come first on each.
+        if len(old) + 1 < len(now) <= chance.MAX_NODES:  # nodes join one by one
             added = [name for name in now if name not in old and name not in self.in_turn]
-            yield self._run(self.control_plane.without_ties, Choices(), added, yields=True)[1]
+            if first.others_placed:  # the back-off may let other pods come first on each
+                yield self._run(self.control_plane.without_ties, Choices(), added, yields=True)[1]
+            if first.replaces_pods and self.item == self.before.store.workloads.get(self.owner):
+                # A rollout goes on with the first node, and may preempt before the last has come.
+                yield self._run(self.control_plane.without_ties, Choices(), added)[1]
         for other in world.choices.with_other_winners():
             yield self._run(self.control_plane.without_ties, other)[1]
         if first.victims or not first.reaches_goal or world.scale_up_varies:

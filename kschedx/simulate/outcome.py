@@ -378,6 +378,7 @@ class Outcome(Record):
             other is not None
             and other.reaches_goal
             and len(other.victims) <= len(self.victims)
+            and other.left_pending <= self.left_pending
             and len(other.displaced) <= len(self.displaced)
             and len(other.others_placed) >= len(self.others_placed)
             and other.added_count <= self.added_count

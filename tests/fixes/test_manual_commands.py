@@ -370,3 +370,14 @@ def test_bound_claims_of_a_join_job_get_no_command(why, volume, cpu):
     else:
         assert "kubectl delete pvc/pg-3 job/pg-3-join" in fix.commands[-1]
         assert "Wait" not in labels(fix)
+
+
+def test_new_node_is_described_beside_nodes_with_negative_memory(why):
+    edge = clusters.node("edge", labels={"pool": "edge"})
+    edge["spec"] = {"taints": [{"key": "dedicated", "effect": "NoSchedule"}]}
+    edge["status"]["allocatable"]["memory"] = "-1"
+    waiting = clusters.pod("web", "1", nodeSelector={"pool": "edge"})
+
+    screen = why([clusters.node("n1"), edge, waiting], "--all-fixes", target="web")
+
+    assert "tolerate the taint" in screen
