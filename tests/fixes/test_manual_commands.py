@@ -13,7 +13,7 @@ from tests.autoscalers import test_cloud_commands as clouds
 from tests.ecosystem.test_products import items_of
 from tests.explain.diagnoses import test_storage as storage
 from tests.form import form_faults
-from tests.questions import FIXTURES
+from tests.questions import FIXTURES, ask
 from tests.screens import Screen
 from tests.simulate import clusters
 
@@ -372,12 +372,13 @@ def test_bound_claims_of_a_join_job_get_no_command(why, volume, cpu):
         assert "Wait" not in labels(fix)
 
 
-def test_new_node_is_described_beside_nodes_with_negative_memory(why):
-    edge = clusters.node("edge", labels={"pool": "edge"})
-    edge["spec"] = {"taints": [{"key": "dedicated", "effect": "NoSchedule"}]}
-    edge["status"]["allocatable"]["memory"] = "-1"
-    waiting = clusters.pod("web", "1", nodeSelector={"pool": "edge"})
+def test_new_node_is_described_beside_nodes_with_negative_memory(tmp_path):
+    edge = clusters.node("edge-1", labels={"pool": "edge"})
+    edge["spec"] = {"taints": [{"key": "dedicated", "value": "edge", "effect": "NoSchedule"}]}
+    nodes = [clusters.node("worker-1", labels={"pool": "general"}), edge]
+    for each in nodes:
+        each["status"]["allocatable"]["memory"] = "-1"
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps([*nodes, clusters.pod("web", "1", nodeSelector={"pool": "edge"})]))
 
-    screen = why([clusters.node("n1"), edge, waiting], "--all-fixes", target="web")
-
-    assert "tolerate the taint" in screen
+    assert "add a node pool without taints" in ask("why", "web", "-f", str(file), "--all-fixes").out
