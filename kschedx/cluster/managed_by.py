@@ -11,6 +11,7 @@ from kschedx.cluster.ownership import pods_of
 from kschedx.ecosystem.deploy_tools import (
     ADD_ON_MODE,
     ARGO_CD,
+    ARGO_CD_INSTANCE,
     HELM,
     INSTANCE,
     RELEASE_NAMESPACE,
@@ -88,8 +89,8 @@ def _application(item: Object, tool: DeployTool) -> tuple[str, str]:
     name = marks.get(tool.mark, "")
     if tool is not ARGO_CD:
         return marks.get(RELEASE_NAMESPACE if tool is HELM else f"{tool.mark}space", ""), name
-    if deploy_tool_of(item, ()) is not ARGO_CD:  # before 3.0, its mark was the instance label
-        return "", marks.get(INSTANCE, "")
+    if not name or deploy_tool_of(item, ()) is not ARGO_CD:  # before 3.0, its mark was a label
+        name = marks.get(ARGO_CD_INSTANCE) or marks.get(INSTANCE, "")
     namespace, _, name = name.partition(":")[0].rpartition("_")
     return namespace, name
 

@@ -16,6 +16,8 @@ RELEASE_NAME: Final = "meta.helm.sh/release-name"
 INSTANCE: Final = "app.kubernetes.io/instance"
 _SYNC_OPTIONS: Final = "argocd.argoproj.io/sync-options"
 TRACKING_ID: Final = "argocd.argoproj.io/tracking-id"
+ARGO_CD_INSTANCE: Final = "argocd.argoproj.io/instance"
+"""The tracking label of Argo CD before 3.0, as its Helm chart configures it."""
 RELEASE_NAMESPACE: Final = "meta.helm.sh/release-namespace"
 FLUX_RECONCILE: Final = "kustomize.toolkit.fluxcd.io/reconcile"
 FLUX_APPLY: Final = "kustomize.toolkit.fluxcd.io/ssa"
@@ -152,16 +154,18 @@ def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:
     if not is_kind or named != f"{item.namespace}/{item.name}":
         marks.pop(TRACKING_ID, None)
     matching = (each for each in DEPLOY_TOOLS if each.mark in marks or each.manager in managers)
-    return next(matching, UNKNOWN)
+    is_copy = item.metadata.controller is not None or TRACKING_ID in item.metadata.annotations
+    return next(matching, ARGO_CD if ARGO_CD_INSTANCE in marks and not is_copy else UNKNOWN)
 
 
 MARK_LABELS: Final = (
     ADD_ON_MODE,
+    ARGO_CD_INSTANCE,
     FLUX_APPLY,
     FLUX_RECONCILE,
     *(key for tool in (FLUX_RELEASE, FLUX) for key in (tool.mark, f"{tool.mark}space")),
 )
-"""Keys of the labels that show that Flux or the add-on manager manages an object.
+"""Keys of the labels that show that Flux, Argo CD or the add-on manager manages an object.
 
 A redacted snapshot keeps these keys.
 """

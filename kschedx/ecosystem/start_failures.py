@@ -88,6 +88,7 @@ CONTAINER_ADVICE: Final[AdviceTable] = {
     Meaning.RUNS_AS_ROOT: Advice(
         "Set securityContext.runAsUser to a number other than 0 that the image supports",
         change=Change("{container}.securityContext.runAsUser", None, "USER_ID"),
+        note="the same holds for each other container with runAsNonRoot that would run as root",
     ),
     Meaning.BAD_SUB_PATH: _SUB_PATH,
     None: Advice("Read the kubelet's log", "the lines before that error", is_no_fix=True),

@@ -17,10 +17,7 @@ def temptations(pod: Pod, cluster: ClusterView, fixes: Sequence[Fix]) -> Iterato
     if pod.key not in cluster.waiting:
         return
     if last := _last_replica(pod, cluster):
-        yield (
-            f"Do not restart or delete pod {last.name}: it is the last running replica, "
-            "and may stay Pending too."
-        )
+        yield f"Do not restart or delete pod {last.name}: it is the last running replica."
     if all(fix.approach not in (Approach.RECREATE, Approach.LOSE_DATA) for fix in fixes):
         yield from _claim_warnings(pod, cluster)
 

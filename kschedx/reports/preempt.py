@@ -248,12 +248,12 @@ class PreemptReport(PodReport, kw_only=True):
             scope = "" if self.too_small else " at any priority"
             return f"No: preemption cannot help {self._subject}{scope}, as {self._obstacle()}."
         at = "with PriorityClass" if self.is_class_assumed else "at its priority,"
-        cannot = f"No: {self._subject} cannot evict anything {at} {self._priority}"
+        cannot = f"{self._subject} cannot evict anything {at} {self._priority}"
         higher, fixes = self.higher_priority, self.fixes.items if self.fixes else ()
         offered = (fix for fix in fixes if not fix.is_detail)
         if higher and any(isinstance(fix.edits[0], RaisePriority) for fix in offered):
-            return f"{cannot}. With {higher.words} it could."
-        return f"{cannot}. {begin_sentence(self._obstacle())}"
+            return f"Only with a higher priority: {cannot}. With {higher.words} it could."
+        return f"No: {cannot}. {begin_sentence(self._obstacle())}"
 
     def _about_kueue(self, queued: AdmissionExplanation) -> str:
         name = queued.subject or queued.workloads[0]

@@ -155,7 +155,16 @@ def test_pool_that_is_not_ready_needs_its_node_class_repaired(card):
     pool = node_pool(cpu=100)
     pool["status"]["conditions"][1]["status"] = "False"
 
-    assert "Repair the NodeClass of NodePool web" in card([pool, *workload(1)])["1"]
+    found = card([pool, *workload(1)])
+
+    assert "Repair the NodeClass of NodePool web" in found["1"]
+    assert "kubectl get ec2nodeclass c -o yaml" in found["1 Check"]
+
+
+def test_pool_without_conditions_shows_why_it_is_not_ready(card):
+    pool = node_pool(cpu=100) | {"status": {}}
+
+    assert "its status has no Ready condition" in card([pool, *workload(1)])["Autoscaler"]
 
 
 def test_toleration_needs_no_second_step_if_the_autoscaler_then_adds_a_node(card):

@@ -18,7 +18,7 @@ def test_lowest_class_that_helps_is_named_with_its_victim_and_its_lost_work():
 
     assert form_faults(screen) == []
     card = Screen.of(screen)
-    assert re.match(r"No.* batch-low \(100\).* standard \(1000\)", card.verdict)
+    assert re.match(r"Only with a higher.* batch-low \(100\).* standard \(1000\)", card.verdict)
     harmless, priority, *_ = card.fixes
     assert "Harm" not in harmless.rows
     assert re.search("Job backfill .*PriorityClass standard", priority.action)

@@ -4,8 +4,10 @@ import json
 
 import pytest
 
+from kschedx.snapshot.files.yaml_values import read_value
+from tests.explain.diagnoses import test_storage as storage
 from tests.kueue import objects as kueue
-from tests.questions import ask
+from tests.questions import FIXTURES, ask
 from tests.screens import flat
 from tests.simulate.clusters import daemon_set, node, pod
 
@@ -78,3 +80,39 @@ def test_volume_comes_before_a_provisioner_where_volumes_are_made_by_hand(why):
     screen = why(node("a"), *objects, pod("waits", "1", volumes=mounts))
 
     assert "1. Create a PersistentVolume" in screen
+
+
+def test_cordon_is_shown_with_the_volume_that_rules_out_other_nodes(why):
+    zone = "topology.kubernetes.io/zone"
+    cordoned = storage.node("a", {zone: "one"}, unschedulable=True)
+    small = storage.node("b", {zone: "two"}, cpu="500m")
+
+    screen = why(
+        cordoned, small, storage.pod("waits"), storage.bound(), storage.volume(zone, "one")
+    )
+
+    assert "a, is cordoned" in screen
+    assert "to run in zone one, for claim data" in screen
+
+
+def test_free_row_does_not_speak_for_a_node_that_lost_its_devices(why):
+    nodes, pods = [node(name) for name in "abc"], [pod(name, "3", on=name) for name in "ab"]
+    pods.append(pod("waits", "3"))
+    for item in nodes[:2]:
+        item["status"]["allocatable"][GPU] = "1"
+    for item in pods:
+        item["spec"]["containers"][0]["resources"]["requests"][GPU] = "1"
+
+    assert "no GPUs, at most 1 cpu on any of 2 nodes with GPUs" in why(*nodes, *pods)
+
+
+def test_on_delete_does_not_replace_a_pod_that_becomes_ready(tmp_path):
+    cluster = read_value(str(FIXTURES / "reports/pending-pod-of-old-revision.yaml"))
+    (workload,) = (item for item in cluster["items"] if item["kind"] == "StatefulSet")
+    workload["spec"]["updateStrategy"] = {"type": "OnDelete"}
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps(cluster))
+
+    screen = flat(ask("why", "default/cache-0", "-f", str(file), "--complete").out)
+
+    assert "with OnDelete, a pod gets the new template only when it is deleted" in screen

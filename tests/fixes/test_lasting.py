@@ -75,6 +75,11 @@ def under(fix: dict, label: str) -> str:
 DELIVERED = {
     "nothing": ({"labels": {"app.kubernetes.io/managed-by": "Helm"}}, "", True),
     "Helm": ({"annotations": HELM}, "Helm release acme", True),
+    "Argo CD 2": (
+        {"labels": {"argocd.argoproj.io/instance": "acme"}},
+        "Argo CD application acme",
+        False,
+    ),
     "Flux's Helm": (
         {"annotations": HELM, "labels": {"helm.toolkit.fluxcd.io/name": "acme"}},
         "Flux HelmRelease acme",

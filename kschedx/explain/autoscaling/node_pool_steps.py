@@ -15,6 +15,7 @@ from kschedx.ecosystem.karpenter import FAMILY_LABELS, INSTANCE_TYPE, SIZE_LABEL
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.evidence import Evidence
+from kschedx.fixes import checks
 from kschedx.fixes.cloud_pools import cluster_names, lookup_rows
 from kschedx.fixes.diffs import Diff, diff_of, field_diff, source_row
 from kschedx.fixes.edits.manual import ManualStep
@@ -35,6 +36,10 @@ def with_node_pool_edit(
     pool = snapshot.get(NodePool, names[0]) if len(names) == 1 else None
     if pool is None or scale_up.autoscaler != KARPENTER:
         return step
+    if nearest and nearest.reason and nearest.reason.why is Why.ONCE_READY:
+        ref = pool.spec.template.spec.node_class_ref
+        wanted = "the condition that is not True, and the field that it names"
+        return step.with_check(checks.manifest(ref.kind.lower(), ref.name, wanted))
     if scale_up.obstacle is Obstacle.NO_MACHINE:
         diff, notes = _more_machines(pool), list[Row]()
     else:

@@ -129,7 +129,9 @@ _WORDS: Final[Mapping[Why, str | Callable[..., str]]] = {
     Why.TOO_FEW_VALUES: lambda keys: (
         f"there is too little choice for minValues of {join_names(keys)}"
     ),
-    Why.NOT_READY: lambda state: f"it is not ready{_optional(' ({})', state)}",
+    Why.NOT_READY: lambda state: (
+        f"it is not ready ({state or 'its status has no Ready condition'})"
+    ),
     Why.CONDITION: "{} is {}",
     Why.ONCE_READY: "{}",
     Why.UNTOLERATED: lambda taints: f"the pod does not tolerate {noun_and_names('taint', taints)}",

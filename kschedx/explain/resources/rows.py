@@ -13,6 +13,7 @@ from kschedx.cluster.rows import Label, Row, Usage
 from kschedx.cluster.units import Unit
 from kschedx.explain.autoscaling.refusal import refusal_clause
 from kschedx.explain.evidence import Evidence
+from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.resources.requests import (
     PartKind,
     RequestOrigin,
@@ -164,6 +165,10 @@ def free_rows(shortage: Shortage, evidence: Evidence, where: str = "") -> Iterat
         else:
             yield _free_row(shortage, [resource], evidence, place)
     yield from _size_rows(shortage, too_large, evidence)
+    devices = [evidence.unit(name).noun for name in in_use if is_extended(name)]
+    if devices and in_use[1:] and any(g.stage is Stage.HARDWARE for g in evidence.funnel.groups):
+        # A node that has lost its devices may have more of the other resources.
+        where = where or f"on any of {len(shortage.nodes)} nodes with {devices[0]}"
     if in_use:
         yield _free_row(shortage, in_use, evidence, _place(shortage.nodes, evidence, where))
 

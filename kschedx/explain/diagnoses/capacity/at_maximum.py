@@ -194,7 +194,7 @@ def more_addresses_step(node: NodeView, evidence: Evidence) -> ManualStep:
         way for marks, way in MORE_SLOTS.items() if any(k.startswith(marks) for k in node.labels)
     )
     step = ManualStep(
-        "Use nodes with more addresses, such as a larger type or a new node pool",
+        "Use nodes with more addresses for pods, such as those of a new node pool",
         tuple(Row(Label.NOTE, way) for way in ways),
         result="each node takes more pods",
         approach=Approach.ADD_CAPACITY,

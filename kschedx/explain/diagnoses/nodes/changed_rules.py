@@ -308,8 +308,11 @@ class OutdatedRevision(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         yield Row(Label.FOUND, f"a newer template in {evidence.own_workload}, which fits a node")
         yield from rejection_rows(evidence.funnel.left_nodes, evidence)
+        owner = evidence.template_owner
         if self.partition:
             text = f"pods below partition {self.partition} keep their revision, even if deleted"
+        elif owner is not None and not owner.replaces_pods:
+            text = "with OnDelete, a pod gets the new template only when it is deleted"
         else:
             text = "the rollout replaces this pod only once it is Ready or deleted"
         yield Row(Label.STRATEGY, text)

@@ -8,8 +8,10 @@ from kschedx.api.node import NO_NETWORK_PLUGIN, Node, NodeCondition
 from kschedx.api.words import agree, all_nodes, few_names
 from kschedx.cluster.rows import Row
 from kschedx.ecosystem.taints import LEAVING, NOT_READY, TROUBLES, is_startup_taint
+from kschedx.engine.causes.claims import VolumeOutOfReach
 from kschedx.engine.causes.placement import UntoleratedTaint
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
+from kschedx.explain.diagnoses.storage.claims import Place, place_row
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import STAYS, Outlook, waits_until
 from kschedx.explain.rejections.blockers import is_cordon
@@ -135,6 +137,8 @@ class NodeStateDiagnosis(Diagnosis):
         return clause_on(self.nodes, words, evidence)
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
+        if cause := next(iter(evidence.causes.all(VolumeOutOfReach)), None):
+            yield place_row(Place.of(cause, evidence.snapshot), cause.claim, evidence)
         yield from self.state_rows(evidence)
         yield from node_rows(evidence, covered=self.nodes)
 

@@ -269,6 +269,11 @@ def out_of_reach(evidence: Evidence) -> dict[str, VolumeOutOfReach | VolumeInOth
     return {n: c for n, c in found.items() if isinstance(c, VolumeOutOfReach | VolumeInOtherZone)}
 
 
+def place_row(place: Place, claim: str, evidence: Evidence) -> Row:
+    """Return the row that says where a claim's volume makes the pod run."""
+    return Row(Label.NEEDS, f"to run {place}, for claim {evidence.name(claim)}")
+
+
 def unreachable_volume(evidence: Evidence) -> VolumeOutOfReach | VolumeInOtherZone | None:
     """Return details on a volume of the pod that no node can reach; None if there is none."""
     if not evidence.pod.spec.volumes or evidence.attempt.winners:

@@ -25,6 +25,7 @@ from kschedx.explain.diagnoses.storage.claims import (
     Place,
     other_groups,
     out_of_reach,
+    place_row,
     start_empty,
 )
 from kschedx.explain.diagnoses.storage.limits import attachments_row
@@ -159,8 +160,7 @@ class VolumeInZone(Diagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         groups, shortage = _groups_there(evidence), evidence.shortage
         there = {node for group in groups for node in group.nodes}
-        claim = f"to run {self.place}, for claim {evidence.name(self.claim)}"
-        yield Row(Label.NEEDS, claim, is_detail=shortage is not None)
+        yield replace(place_row(self.place, self.claim, evidence), is_detail=shortage is not None)
         yield from self._room_rows(there, evidence)
         for group in groups:
             if isinstance(cause := group.cause, VolumeLimitReached):

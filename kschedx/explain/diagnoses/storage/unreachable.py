@@ -29,6 +29,7 @@ from kschedx.explain.diagnoses.storage.claims import (
     other_groups,
     other_node_rows,
     out_of_reach,
+    place_row,
     start_empty,
     unreachable_volume,
 )
@@ -268,7 +269,7 @@ class VolumeUnreachable(ClaimDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if self._is_empty_zone(evidence):
-            yield Row(Label.NEEDS, f"to run {self._place}, for claim {self.name}")
+            yield place_row(self._place, self.claim, evidence)
             zones = {node.labels.get(self.label, "") for node in evidence.cluster.nodes.values()}
             if others := sorted(zones - {""}):
                 yield Row(Label.FOUND, f"nodes only in {join_names(others)}")

@@ -368,7 +368,7 @@ class NoSecurityConstraint(NoSecurityPolicy):
 
     code = "no-security-constraint"
     remedy = (
-        "Remove the fields that the message names, such as runAsUser, "
+        "Remove the fields that the message names (often runAsUser or hostPath), "
         "or let the pods' ServiceAccount use constraints that allow them"
     )
 
