@@ -177,8 +177,8 @@ def _least_count(node: NodeView, pods: Sequence[PodView]) -> int:
     counts = [1]
     for name in node.allocatable:
         free = spare_amount(node, name)
-        needs = [n for pod in fitting if (n := 1 if name == PODS else pod.requests.get(name, 0))]
-        if needs:
+        requests = (1 if name == PODS else pod.requests.get(name, 0) for pod in fitting)
+        if needs := [amount for amount in requests if amount > 0]:
             counts += -(-sum(needs) // free), -(-len(needs) // (free // min(needs)))
     return max(counts)
 

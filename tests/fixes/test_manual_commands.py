@@ -382,3 +382,13 @@ def test_new_node_is_described_beside_nodes_with_negative_memory(tmp_path):
     file.write_text(json.dumps([*nodes, clusters.pod("web", "1", nodeSelector={"pool": "edge"})]))
 
     assert "add a node pool without taints" in ask("why", "web", "-f", str(file), "--all-fixes").out
+
+
+def test_new_nodes_are_counted_for_pods_with_a_negative_request(tmp_path):
+    node = clusters.node("worker-1", "0")
+    node["status"]["allocatable"]["pods"] = "1"
+    pods = [clusters.pod(f"web-{n}", "-1", owner=("ReplicaSet", "web")) for n in range(2)]
+    file = tmp_path / "cluster.json"
+    file.write_text(json.dumps([node, clusters.pod("old", "0", on="worker-1"), *pods]))
+
+    assert "Add 2 nodes" in ask("why", "web-0", "-f", str(file)).out
