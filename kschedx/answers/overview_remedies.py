@@ -28,6 +28,7 @@ from kschedx.fixes.move_fixes import MAX_WAITING
 from kschedx.fixes.moves import MoveSearch
 from kschedx.fixes.new_nodes import copies_for
 from kschedx.fixes.node_counts import NodePlan, find_competitors, plan_nodes
+from kschedx.fixes.order import makes_move_needless
 from kschedx.fixes.outcome_rows import scheduled_pods
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.reports.overview import Forecast, OverviewRow
@@ -108,25 +109,29 @@ def _forecast(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> For
 def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> Fix | None:
     replay = replays.of(pods[0])
     pods = [pod for pod in pods if replays.of(pod) is replay]
-    fix = next(_proposals(pods, replay, may_move=not row.placed_count), None)
-    if fix is None:
-        return None
-    outcome = _simulate(fix.edits, pods, replays) if _is_quick(replay.cluster) else None
-    fix = fix.with_outcome(outcome)
-    fix = replace(fix, steps=steps(fix.edits, pods[0], replay.cluster))
-    return advise(Fixes((fix,)), pods[0], replay.cluster, namespace="").items[0]
-
-
-def _proposals(pods: Sequence[Pod], replay: Replay, *, may_move: bool) -> Iterator[Fix]:
-    """Yield harmless moves, and then new nodes, that may give room to all the pods."""
     cluster, scheduler = replay.cluster, replay.scheduler
     can_search = Ability.FILTER_NODE in scheduler.abilities and not replay.is_batch
     if not can_search or is_one_computer(cluster):
-        return
+        return None
+    growth = next((_tested(fix, pods, replays) for fix in _new_nodes(pods, replay)), None)
+    if row.placed_count or len(pods) > MAX_WAITING or (growth and makes_move_needless(growth)):
+        return growth
     views = [cluster.waiting[pod.key] for pod in pods]
-    is_few = may_move and len(views) <= MAX_WAITING
-    if is_few and (moves := MoveSearch(views, cluster, scheduler).harmless.moves):
-        yield Fix(tuple(moves), approach=Approach.MOVE)
+    moves = tuple(MoveSearch(views, cluster, scheduler).harmless.moves)
+    return _tested(Fix(moves, approach=Approach.MOVE), pods, replays) if moves else growth
+
+
+def _tested(fix: Fix, pods: Sequence[Pod], replays: AllReplays) -> Fix:
+    cluster = replays.of(pods[0]).cluster
+    fix = fix.with_outcome(_simulate(fix.edits, pods, replays) if _is_quick(cluster) else None)
+    fix = replace(fix, steps=steps(fix.edits, pods[0], cluster))
+    return advise(Fixes((fix,)), pods[0], cluster, namespace="").items[0]
+
+
+def _new_nodes(pods: Sequence[Pod], replay: Replay) -> Iterator[Fix]:
+    """Yield the fixes whose new nodes may give room to all the pods."""
+    cluster, scheduler = replay.cluster, replay.scheduler
+    views = [cluster.waiting[pod.key] for pod in pods]
     for node in islice(copies_for(views[0], Home(pods[0], cluster)), _MAX_MODELS):
         if node.needs_new_pool:
             continue

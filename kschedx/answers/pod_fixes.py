@@ -24,7 +24,7 @@ from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
 from kschedx.ecosystem.service_pods import service_of
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.explain.autoscaling.cloud_steps import for_quota
-from kschedx.explain.autoscaling.node_pool_steps import with_node_pool_edit
+from kschedx.explain.autoscaling.node_pool_steps import with_node_pool_remedy
 from kschedx.explain.autoscaling.refusal import is_outside_node_pools
 from kschedx.explain.diagnoses.capacity.at_maximum import OBSTACLE_STEPS, AutoscalerHeldBack
 from kschedx.explain.diagnoses.common_steps import advise_waiting, last_check, wait_step
@@ -236,7 +236,7 @@ class PodFixSearch(Record, dict=True):
             if not (has_fix or isinstance(self.diagnosis, AutoscalerHeldBack)):  # that has the step
                 action = OBSTACLE_STEPS[scale_up.obstacle]
                 found = step(action, approach=Approach.ADD_CAPACITY, targeted=True)
-                found = with_node_pool_edit(found, scale_up, self.evidence)
+                found = with_node_pool_remedy(found, scale_up, self.evidence)
                 yield for_quota(found, scale_up, self.evidence)
         elif creator := self._awaited_group_creator:
             yield advise_waiting(f"Wait a few minutes, as {creator} may create a node group for it")
@@ -244,7 +244,7 @@ class PodFixSearch(Record, dict=True):
             new = tuple(map(AddNode.of, islice(self.evidence.cluster.nodes.values(), 1)))
             if not has_fix and scale_up.pool_advice and self.diagnosis.allows(new):
                 found = step(scale_up.pool_advice, approach=Approach.ADD_CAPACITY)
-                yield with_node_pool_edit(found, scale_up, self.evidence)
+                yield with_node_pool_remedy(found, scale_up, self.evidence)
         elif taint := scale_up.event.taint:
             which = taint if scale_up.event.taint_key else f"the {scale_up.groups}'s taint"
             action = f"Add a toleration for {which}, if the pod may use such nodes"

@@ -29,6 +29,7 @@ from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.lasting import Lasting, make_lasting, template_source, with_deletion
 from kschedx.fixes.node_commands import with_node_commands, with_pool_selector
 from kschedx.fixes.one_patch import with_joint_commands
+from kschedx.fixes.order import with_harmless_before_moves
 from kschedx.fixes.outcome_rows import Rollout, outcome_rows
 from kschedx.fixes.prices import Dip, Restart, group_clause, restart_of
 from kschedx.fixes.step_rows import diffs_by_owner, place_rows, recreations
@@ -52,7 +53,7 @@ def advise(  # noqa: PLR0913 - each is an option
 
     `pod` is the pod that the fixes are for. Object names in the texts omit `namespace`, which
     defaults to the pod's. Set `new` if a new template is rolled out anyway, so that no fix is said
-    to start a rollout.
+    to start a rollout. A move may end up later in the list, as that depends on the others' rows.
     """
     namespace = pod.namespace if namespace is None else namespace
     source = _source(pod, cluster.snapshot, namespace)
@@ -72,7 +73,7 @@ def advise(  # noqa: PLR0913 - each is an option
         for fix in fixes.items
     )
     avoid = (fix.described(fix.warning or _warning(fix, words)) for fix in fixes.avoid)
-    return replace(fixes, items=tuple(items), avoid=tuple(avoid))
+    return replace(fixes, items=with_harmless_before_moves(tuple(items)), avoid=tuple(avoid))
 
 
 def _source(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:

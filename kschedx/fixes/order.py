@@ -10,6 +10,7 @@ from kschedx.api.similar import meant_name
 from kschedx.cluster.node_kinds import closed_control_plane, is_control_plane, is_one_computer
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
+from kschedx.cluster.rows import Label
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import CONTROL_PLANE, TEMPORARY, is_startup_taint
 from kschedx.engine.attempt import Attempt
@@ -112,6 +113,24 @@ def in_order(fixes: Iterable[Fix]) -> Iterator[Fix]:
         free = (fix for fix in left if not any(_outranks(other, fix) for other in left))
         left.remove(first := next(free))
         yield first
+
+
+def with_harmless_before_moves(fixes: Sequence[Fix]) -> tuple[Fix, ...]:
+    """Put the described fixes that make a move needless before the first move, as it evicts."""
+    place = next((at for at, fix in enumerate(fixes) if MovePod.code in fix.codes), len(fixes))
+    return *fixes[:place], *sorted(fixes[place:], key=lambda fix: not makes_move_needless(fix))
+
+
+def makes_move_needless(fix: Fix) -> bool:
+    """Return whether a described fix is sure to make room, harms nobody, and is ready to apply.
+
+    A machine that somebody must first procure is not, nor one that may land in the wrong zone.
+    """
+    rows = [row for row in fix.rows if not row.is_detail]
+    is_ready = fix.commands or any(row.label is Label.IN_GIT for row in rows)
+    has_catch = any(row.label in (Label.HARM, Label.UNSURE) for row in rows)
+    adds_room = fix.cost <= Cost.NODE_ADDED and fix.approach is not Approach.DISTURB
+    return solves_all(fix) and adds_room and bool(is_ready) and not has_catch
 
 
 def with_needless_last(fixes: Sequence[Fix]) -> tuple[Fix, ...]:
@@ -247,7 +266,7 @@ class Order(Record):
         """Return whether the edit changes a value that cannot be meant for this cluster."""
         if isinstance(edit, LowerRequest) and edit.takes_nothing_away:
             return True
-        steps = (each for each in self.pod.spec.init_containers if each.restart_policy != "Always")
+        steps = (each for each in self.pod.spec.init_containers if not each.restartable)
         if isinstance(edit, LowerRequest) and edit.container in (each.name for each in steps):
             return True  # the pod holds that amount for good, though the container soon ends
         if isinstance(edit, LowerRequest | LowerPodRequest) and is_one_computer(self.cluster):

@@ -65,7 +65,10 @@ def _result_rows(outcome: Outcome, words: Wording, rollout: Rollout, where: str)
         yield simulated(f"{text}: {rest}")
     else:
         yield simulated(text)
-    if shown.reaches_goal and (others := shown.others_placed):
+    # A nominated pod gets its node with or without the fix.
+    nominated = {pod.key for pods in words.cluster.nominated.values() for pod in pods}
+    others = [key for key in shown.others_placed if key not in nominated]
+    if shown.reaches_goal and others:
         pods = agree(len(others), words.pods(others), f"{len(others)} pods of other workloads")
         yield Row(Label.RESULT, f"also schedules {pods}", is_replayed=True)
 

@@ -1,12 +1,13 @@
 """The order of fixes, those that are left out, and the warnings, as a careful person has them."""
 
 import json
+import re
 
 import pytest
 
 from tests.questions import ask
 from tests.screens import Screen
-from tests.simulate.clusters import node, pod, stateful_set
+from tests.simulate.clusters import deployment, node, pod, stateful_set
 
 CLASS = {
     "apiVersion": "scheduling.k8s.io/v1",
@@ -14,6 +15,7 @@ CLASS = {
     "metadata": {"name": "high"},
     "value": 1000,
 }
+EKS = {"eks.amazonaws.com/nodegroup": "web"}
 ZONE = "topology.kubernetes.io/zone"
 
 
@@ -144,3 +146,47 @@ def test_uncordon_names_the_victim_of_another_pod_that_waits(tmp_path):
     fixes = report["explanations"][0]["fixes"]["items"]
     (uncordon,) = (fix for fix in fixes if fix["steps"][0]["code"] == "uncordon")
     assert [each["pods"] for each in uncordon["outcome"]["evictions"]] == [["default/victim"]]
+
+
+def fragmented(labels, zones=("z1", "z1"), **spec):
+    """Two nodes that are half full, and a pod that needs a whole one."""
+    nodes = [node(f"n{n}", labels={**labels, ZONE: zone}) for n, zone in enumerate(zones, 1)]
+    return [*nodes, *deployment("web", "2", "n1", "n2"), *deployment("big", "3", "", **spec)]
+
+
+def answer(tmp_path, items, *question):
+    path = tmp_path / "cluster.json"
+    path.write_text(json.dumps(items))
+    return ask(*question, "-f", str(path), "--complete").out
+
+
+@pytest.mark.parametrize(
+    ("items", "verbs"),
+    [
+        pytest.param(fragmented(EKS), ["add", "move"], id="command"),
+        pytest.param(fragmented({}), ["move", "add"], id="no-command"),
+        pytest.param(
+            fragmented(EKS, ("z1", "z2"), nodeSelector={ZONE: "z1"}), ["move", "add"], id="any-zone"
+        ),
+    ],
+)
+def test_move_comes_after_a_node_that_a_command_is_sure_to_deliver(tmp_path, items, verbs):
+    screen = answer(tmp_path, items, "why", "deploy/big")
+
+    assert re.findall(r"\d\. (?:or )?(add|move) ", screen.lower()) == verbs
+
+
+@pytest.mark.parametrize(("labels", "verb"), [(EKS, "add"), ({}, "move")])
+def test_overview_has_the_same_order_of_moves_and_nodes(tmp_path, labels, verb):
+    items = [*fragmented(labels), pod("lost", "1", nodeSelector={"pool": "none"})]
+
+    assert re.search(f"Fix +{verb} ", answer(tmp_path, items, "why"))
+
+
+def test_rollout_gets_a_node_before_a_move(tmp_path):
+    nodes = [node(f"n{n}", labels=EKS) for n in (1, 2, 3)]
+    items = [*nodes, *deployment("web", "2", "n1", "n2"), *deployment("big", "3", "n3")]
+
+    screen = answer(tmp_path, items, "simulate-upgrade", "deploy/big", "--details")
+
+    assert re.findall(r"\d\. (?:or )?(add|move) ", screen.lower()) == ["add", "move"]

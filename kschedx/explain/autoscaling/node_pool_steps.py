@@ -1,4 +1,4 @@
-"""The exact edits of Karpenter's objects for advice that no replay can test."""
+"""The exact edits and Checks of Karpenter's objects for advice that no replay can test."""
 
 from typing import Final
 
@@ -26,10 +26,10 @@ _CHOICE_OF_MACHINES: Final = (INSTANCE_TYPE, *FAMILY_LABELS, *SIZE_LABELS, ZONE)
 _SWITCHED_OFF: Final = Row(Label.ASK, "whoever set it to 0, which switches the NodePool off")
 
 
-def with_node_pool_edit(
+def with_node_pool_remedy(
     step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence
 ) -> ManualStep:
-    """Add the edit that removes the obstacle of the pod's NodePool, if one is known."""
+    """Add the edit that removes the obstacle of the pod's NodePool, or the Check that finds it."""
     forecast, snapshot = scale_up.forecast, evidence.snapshot
     nearest = None if scale_up.event else forecast.nearest
     names = [nearest.name] if nearest else [each.name for each in forecast.own_pools if each.suits]

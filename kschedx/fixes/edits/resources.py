@@ -124,13 +124,16 @@ class LowerRequest(LowerAmount, PodEdit):
         return "" if self.takes_nothing_away else "if the app can do with that"
 
     def rows(self, words: Wording) -> Iterator[Row]:
+        if self.replaces_default:
+            yield Row(Label.NOTE, "that is the most that fits, so put in what the container needs")
         if self.as_in:
             yield Row(Label.NOTE, f"that is as much as {self.as_in}", is_detail=True)
 
     def _whose(self, words: Wording) -> str:
         spec = words.pod.spec
-        if any(each.name == self.container for each in spec.init_containers):
-            return f"init container {self.container}"
+        for each in spec.init_containers:
+            if each.name == self.container:
+                return f"{'sidecar' if each.restartable else 'init container'} {each.name}"
         if len(spec.containers) + len(spec.init_containers) > 1:
             return f"container {self.container}"
         return words.workload

@@ -29,7 +29,7 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.deletions import EndDeletion, RecreatePods
 from kschedx.fixes.edits.edit import Approach, Edits, PodEdit, are_supported
 from kschedx.fixes.edits.holds import HoldNewPods, HoldPods
-from kschedx.fixes.edits.moves import held_pods, moved_pods
+from kschedx.fixes.edits.moves import MovePod, held_pods, moved_pods
 from kschedx.fixes.edits.placement import CountOwnRevision, HonorTaints, KeepOnOneNode, is_hard
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
 from kschedx.fixes.edits.resources import LowerRequest
@@ -150,7 +150,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         return not fix.complete, evicts or ScaleDown.code in fix.codes, gives_up
 
     def is_first(self, fix: Fix) -> bool:
-        return not any(self.rank(fix))
+        return not any(self.rank(fix)) and MovePod.code not in fix.codes
 
     def trials(self) -> Iterator[Trial]:
         snapshot = self.stuck.cluster.snapshot

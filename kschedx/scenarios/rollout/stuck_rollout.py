@@ -243,12 +243,12 @@ def node_pool_steps(stuck: StuckRollout) -> Iterator[ManualStep]:
     """Yield the change of a NodePool that lets the Pending pod keep its rules."""
     scale_up = stuck.pending.evidence.scale_up if stuck.pending else None
     if stuck.pending and scale_up and scale_up.pool_advice:
-        from kschedx.explain.autoscaling.node_pool_steps import with_node_pool_edit
+        from kschedx.explain.autoscaling.node_pool_steps import with_node_pool_remedy
 
         step = ManualStep(
             scale_up.pool_advice,
             result="Karpenter can add a node for the pod",
             approach=Approach.ADD_CAPACITY,
         )
-        if (step := with_node_pool_edit(step, scale_up, stuck.pending.evidence)).diff:
+        if (step := with_node_pool_remedy(step, scale_up, stuck.pending.evidence)).diff:
             yield step

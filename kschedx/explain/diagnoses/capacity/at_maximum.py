@@ -21,7 +21,7 @@ from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.ecosystem.node_kinds import MAX_PODS_IN_DEFAULT_RANGE, MORE_SLOTS
 from kschedx.engine.causes.room import TooManyPods
 from kschedx.explain.autoscaling.cloud_steps import for_quota, for_unknown_maximum, with_new_pool
-from kschedx.explain.autoscaling.node_pool_steps import with_node_pool_edit
+from kschedx.explain.autoscaling.node_pool_steps import with_node_pool_remedy
 from kschedx.explain.autoscaling.refusal import held_back_clause, pool_fault
 from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.diagnoses.capacity.lacks_room import (
@@ -312,7 +312,7 @@ class AutoscalerHeldBack(LacksRoom):
         if self.obstacle == Obstacle.LIMIT and is_of_group and _common_group(evidence):
             like = shortage_of(evidence).closest
             step = for_unknown_maximum(step, like, evidence)
-        yield for_quota(with_node_pool_edit(step, scale_up, evidence), scale_up, evidence)
+        yield for_quota(with_node_pool_remedy(step, scale_up, evidence), scale_up, evidence)
 
     def _action(self, scale_up: ScaleUpReport, evidence: Evidence) -> str:
         action = OBSTACLE_STEPS[Obstacle(self.obstacle)]
