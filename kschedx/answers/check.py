@@ -8,8 +8,8 @@ from functools import partial
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
-from kschedx.api.kueue import QUEUE_LABEL
 from kschedx.api.node import Node
+from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.record import replace
 from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Rollable, Workload
@@ -38,7 +38,6 @@ from kschedx.gate.rules.table import RULE, is_error, outcome_of
 from kschedx.gate.settings import CheckSettings
 from kschedx.gate.suspects import with_fields
 from kschedx.gate.targets import NEW
-from kschedx.gate.volcano_jobs import new_jobs
 from kschedx.reports.check import CheckReport
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.snapshot.files.manifests import Manifests
@@ -86,7 +85,7 @@ def check(  # noqa: PLR0913
     )
     jobs = (
         Checked(ObjectName.of(job), manifests.source(job), NEW)
-        for job in new_jobs(manifests, snapshot)
+        for job in manifests.new_volcano_jobs(snapshot)
     )
     resources = (
         each
@@ -211,13 +210,16 @@ def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source
 
 def _batch_scheduler_notes(applied: Applied) -> Iterator[str]:
     """Yield a note for each batch scheduler that the pods in the manifests use."""
-    for scheduler in applied.world.batch_schedulers:
+    schedulers = applied.world.batch_schedulers
+    for name in schedulers:
         pods = applied.world.store.pods.with_keys(applied.by_pod)
-        names = {str(applied.by_pod[p.key].shown) for p in pods if scheduler.serves(p.view)}
+        names = {
+            str(applied.by_pod[p.key].shown) for p in pods if p.pod.spec.scheduler_name == name
+        }
         if names:
             yield (
-                f"{scheduler.name} decides about {join_names(sorted(names))}. It runs once a "
-                f"second, after kube-scheduler, and takes the first of several equal nodes"
+                f"{schedulers[name].name} decides about {join_names(sorted(names))}. It runs once "
+                f"a second, after kube-scheduler, and takes the first of several equal nodes"
             )
 
 

@@ -51,7 +51,7 @@ def why_group_or_queue(
         return None  # `why` asks Kueue too, and else reports the error
     name = question.target.partition("/")[2]
     kind = kind_meant(snapshot, question.target, question.namespace)
-    if kind is not None and kind.type in GROUP_KINDS:
+    if kind is not None and kind.source in GROUP_KINDS:
         inner, slash, last = name.partition("/")
         key = (last, inner) if slash else (name, question.namespace)
         item = find_named(snapshot, kind, *key)

@@ -103,7 +103,7 @@ def subject_for(item: Object | ResourcePods, snapshot: Snapshot, server: Release
         return Subject(item, (), replace(state, not_created=causes))
     pods = [pod for pod in snapshot.all(Pod).values() if item.namespace in ("", pod.namespace)]
     if isinstance(item, PodDisruptionBudget):
-        covered = set(BudgetIndex({key_of(item): item}, pods).pods.get(key_of(item), ()))
+        covered = set(BudgetIndex({key_of(item): item}).covered(pods).get(key_of(item), ()))
         pods = [pod for pod in pods if pod.key in covered]
     elif isinstance(item, Node):
         pods = [pod for pod in pods if item.name in (pod.spec.node_name, _awaited_node(pod))]

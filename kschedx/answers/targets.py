@@ -7,9 +7,9 @@ from kschedx.api.core import Namespace
 from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.optional import POD_GROUP, QUEUE, VOLCANO_JOB
 from kschedx.api.pod import Pod
 from kschedx.api.similar import closest_names, did_you_mean
-from kschedx.api.volcano import PodGroup, Queue, VolcanoJob
 from kschedx.api.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.names import short_node_names, workload_kind_and_name
@@ -24,6 +24,7 @@ from kschedx.snapshot.bare_names import (
     matches_by_name,
 )
 from kschedx.snapshot.kinds import (
+    ALL,
     BY_TYPE,
     OPERATED,
     WORKLOAD_WORDS,
@@ -36,9 +37,9 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _FETCH_COMMAND: Final = "kubectl get pods,nodes -A -o json > FILE"
 
-GROUP_KINDS: Final = (PodGroup, Queue, VolcanoJob)
+GROUP_KINDS: Final = (POD_GROUP, QUEUE, VOLCANO_JOB)
 """The object kinds that the `why` command explains as a whole, not pod by pod."""
-_TARGETS: Final = (Pod, *WORKLOADS, PodGroup, Queue, VolcanoJob)
+_TARGETS: Final = (Pod, *WORKLOADS, *GROUP_KINDS)
 
 Item = TypeVar("Item", bound=Object)
 
@@ -118,8 +119,8 @@ def _kind_words(more: Sequence[str]) -> str:
 def may_name_group(snapshot: Snapshot, target: str | None) -> bool:
     """Return False if the target can be neither an object of Volcano nor a pod in a PodGroup."""
     kind = find_kind((target or "").partition("/")[0])
-    has_objects = any(snapshot.objects.get(each) for each in GROUP_KINDS)
-    return has_objects or (kind is not None and kind.type in GROUP_KINDS)
+    has_objects = any(snapshot.all(each.if_loaded) for each in GROUP_KINDS)
+    return has_objects or (kind is not None and kind.source in GROUP_KINDS)
 
 
 def kind_meant(snapshot: Snapshot, target: str, namespace: str | None) -> Kind | None:
@@ -134,7 +135,7 @@ def kind_meant(snapshot: Snapshot, target: str, namespace: str | None) -> Kind |
         kind = _kind_in_any_group(snapshot, kind, name, namespace)
     if kind is None or "/" in name or namespace not in (None, word):
         return kind
-    objects = snapshot.all(kind.type).values() if kind.type in _TARGETS else ()
+    objects = snapshot.all(kind.type).values() if kind.source in _TARGETS else ()
     if any(item.name == name for item in objects):
         return kind
     pods = snapshot.all(Pod)
@@ -147,7 +148,7 @@ def kind_meant(snapshot: Snapshot, target: str, namespace: str | None) -> Kind |
 def _kind_in_any_group(snapshot: Snapshot, kind: Kind, key: str, namespace: str | None) -> Kind:
     """Return `kind`, unless only its namesake has the object, such as Volcano's Job for a Job."""
     inner, _, name = key.rpartition("/")
-    namesakes = (k for k in BY_TYPE.values() if k.kind == kind.name and k.type in _TARGETS)
+    namesakes = (k for k in ALL if k.kind == kind.name and k.source in _TARGETS)
     for each in (kind, *namesakes):
         if matches_by_name(snapshot, snapshot.all(each.type).values(), name, inner or namespace):
             return each

@@ -26,7 +26,6 @@ from kschedx.cluster.ownership import (
 from kschedx.cluster.pod_creation import invalid_resources
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.rows import Label, Row, in_label_order, within_card
-from kschedx.engine.scheduler import Scheduler
 from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.fixes import checks
 from kschedx.fixes.edits.manual import ManualStep
@@ -354,8 +353,8 @@ def _doubts(simulated: SimulatedRollout, outcome: RolloutOutcome) -> Iterator[st
     if simulated.rollout.never_ready:
         yield NEVER_READY
     yield from _assumptions_on_pods(simulated)
-    for scheduler in simulated.world.batch_schedulers:
-        yield from _assumptions_about(scheduler, simulated)
+    for name in simulated.world.batch_schedulers:
+        yield from _assumptions_about(name, simulated)
 
 
 def _assumptions(simulated: SimulatedRollout) -> Iterator[str]:
@@ -421,20 +420,21 @@ def _assumptions_on_change(before: Rollable, after: Rollable) -> Iterator[str]:
         yield f"the new template replaces the update that {before.update_state}"
 
 
-def _assumptions_about(scheduler: Scheduler, simulated: SimulatedRollout) -> Iterator[str]:
+def _assumptions_about(name: str, simulated: SimulatedRollout) -> Iterator[str]:
     """Yield the assumptions that the simulation has made about a batch scheduler's pods."""
-    if any(scheduler.serves(live.view) for live in simulated.pods):
+    schedulers = simulated.world.batch_schedulers
+    if any(live.pod.spec.scheduler_name == name for live in simulated.pods):
         yield (
-            f"{scheduler.name} decides once a second, after kube-scheduler, and takes the first of "
-            f"several equal nodes"
+            f"{schedulers[name].name} decides once a second, after kube-scheduler, and takes the "
+            f"first of several equal nodes"
         )
         return
     waiting = [
         key
         for key, view in simulated.world.initial.cluster.waiting.items()
-        if scheduler.serves(view)
+        if view.pod.spec.scheduler_name == name
     ]
     if waiting:
         waits, takes = agree(len(waiting), "waits", "wait"), agree(len(waiting), "takes", "take")
         names = join_names(waiting)
-        yield f"{names} {waits} for {scheduler.name} and {takes} none of the freed room"
+        yield f"{names} {waits} for {schedulers[name].name} and {takes} none of the freed room"

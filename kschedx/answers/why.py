@@ -26,9 +26,9 @@ from kschedx.answers.subjects import (
 from kschedx.answers.targets import find_node, find_target, means_all_pods, with_kind
 from kschedx.api.core import Namespace
 from kschedx.api.errors import KschedxError
-from kschedx.api.kueue import QUEUE_LABEL
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import EVERYTHING, Selector
@@ -258,7 +258,7 @@ def admissions_of(replays: AllReplays) -> Admissions | None:
     """Return the explainer of Kueue's admission; None if the snapshot shows no sign of Kueue."""
     snapshot = replays.snapshot
     queued = (QUEUE_LABEL in job.metadata.labels for job in snapshot.all(Job).values())
-    if not any(snapshot.all(kind.type) for kind in KUEUE) and not any(queued):
+    if not any(snapshot.all(kind.type_if_loaded) for kind in KUEUE) and not any(queued):
         return None
     from kschedx.answers.admission import Admissions
 

@@ -18,10 +18,6 @@ from kschedx.api.selectors import NodeSelector
 
 EXACT_COUNT: Final = "ExactCount"
 ALL_DEVICES: Final = "All"
-IMPLICIT_PREFIX: Final = "deviceclass.resource.kubernetes.io/"
-"""Prefix of the extended resource that every DeviceClass provides implicitly."""
-EXTENDED_RESOURCE_CLAIM: Final = "resource.kubernetes.io/extended-resource-claim"
-"""The annotation of a claim that the scheduler has created for a pod's extended resources."""
 
 
 class CELDeviceSelector(Struct, frozen=True):

@@ -12,17 +12,6 @@ from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate, ResourceList, Toleration
 from kschedx.api.quantity import Quantity
 
-GROUP: Final = "kueue.x-k8s.io"
-SETTINGS_MAP: Final = "kueue-manager-config"
-"""Name of the ConfigMap that holds Kueue's settings."""
-QUEUE_LABEL: Final = f"{GROUP}/queue-name"
-GATED_BY: Final = f"{GROUP}/admission-gated-by"
-"""Annotation that keeps a Workload out of its queue until the named controllers remove it."""
-ELASTIC: Final = f"{GROUP}/elastic-job"
-MIN_PARALLELISM: Final = f"{GROUP}/job-min-parallelism"
-GROUP_SIZE: Final = f"{GROUP}/pod-group-total-count"
-READ_AS: Final = "kschedx.io/read-as"
-"""Annotation with the API version of an object that kschedx converted to v1beta2."""
 NEVER: Final = "Never"
 NOT_STOPPED: Final = "None"
 TRY_NEXT_FLAVOR: Final = "TryNextFlavor"

@@ -11,15 +11,11 @@ from kschedx.api.meta import Condition, LabelSelector, Object, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import PodTemplate, ResourceList
 
-VOLCANO: Final = "volcano"
-"""The schedulerName that selects Volcano."""
 GROUP_ANNOTATION: Final = "scheduling.k8s.io/group-name"
 """Annotation that names the PodGroup of a pod."""
 TASK_ANNOTATION: Final = "volcano.sh/task-spec"
 """Annotation or label that says which task of a Volcano Job a pod belongs to."""
 DEFAULT_QUEUE: Final = "default"
-CONFIG_MAP: Final = "volcano-scheduler-configmap"
-"""Name of the ConfigMap that holds the Volcano scheduler's settings."""
 ACTIONS: Final = (
     "enqueue",
     "allocate",

@@ -27,8 +27,6 @@ class Units:
     POD_REMOVED_IN_DRY_RUN: Final = 10
     """It is taken off its node, sorted, checked against its budgets and put back."""
     CLUSTER_CHANGED: Final = 50
-    NODES_COPIED_PER_UNIT: Final = 10
-    """Each changed view of a cluster has its own list of the nodes."""
     CONTROLLER_SYNCED: Final = 100
     POD_CREATED: Final = 200
     SIMULATION_STEP: Final = 50

@@ -182,9 +182,9 @@ def _prepare(
     """Apply the API server's defaults and the pods' device claims, and set up the schedulers."""
     from kschedx.answers.setup import other_names, set_up
     from kschedx.api.core import ConfigMap
+    from kschedx.api.optional import VOLCANO_MAP
     from kschedx.api.pod import Pod
     from kschedx.api.record import replace
-    from kschedx.api.volcano import CONFIG_MAP
     from kschedx.cluster.device_claims import create_device_claims, release_devices
     from kschedx.schedulers.factory import release_of
     from kschedx.snapshot.files.load import apply_server_defaults
@@ -193,7 +193,7 @@ def _prepare(
     snapshot = apply_server_defaults(snapshot, release_of(request, snapshot.version))
     snapshot = create_device_claims(snapshot.never_created(Pod).values(), snapshot)
     maps = snapshot.all(ConfigMap).values()
-    settings = next((config_map for config_map in maps if config_map.name == CONFIG_MAP), None)
+    settings = next((config_map for config_map in maps if config_map.name == VOLCANO_MAP), None)
     request = replace(request, volcano_settings=settings, other_names=tuple(other_names(snapshot)))
     return snapshot, set_up(request, snapshot.version)
 

@@ -162,3 +162,13 @@ def required_anti_terms(
         for terms in affinities
         for term in terms.required_anti
     )
+
+
+@lru_cache(maxsize=16384)
+def labels_that_score(terms: AffinityTerms) -> frozenset[tuple[str, str] | None]:
+    """Return labels of which a pod needs one for these terms to score it. None means any pod."""
+    found: set[tuple[str, str] | None] = set()
+    for term in (*terms.required, *terms.preferred, *terms.preferred_anti):
+        label = required_label_of(term.selector)
+        found.update([(label[0], value) for value in label[1]] if label else [None])
+    return frozenset(found)

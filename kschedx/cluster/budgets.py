@@ -5,55 +5,64 @@ Differences: none.
 """
 
 from collections.abc import Iterable, Mapping
+from contextlib import suppress
 
+from kschedx.api.caching import LazyDict
 from kschedx.api.numbers import scaled_value
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
 from kschedx.api.record import Record
 from kschedx.api.selectors import Selector, SelectorError, parse
 from kschedx.cluster.label_index import LabelIndex, RequiredLabel, required_label_of
+from kschedx.snapshot.snapshot import in_namespace
 
 ParsedBudget = tuple[str, PodDisruptionBudget, Selector]
 """A PodDisruptionBudget as ("namespace/name", the object, its parsed selector)."""
 
 
-def by_namespace(budgets: Iterable[PodDisruptionBudget]) -> dict[str, LabelIndex[ParsedBudget]]:
-    """Index the budgets by namespace and label, skipping those with an invalid selector."""
-    found: dict[str, list[tuple[ParsedBudget, RequiredLabel | None]]] = {}
-    for budget in budgets:
-        try:
-            selector = parse(budget.spec.selector)
-        except SelectorError:
-            continue
-        parsed = f"{budget.namespace}/{budget.name}", budget, selector
-        found.setdefault(budget.namespace, []).append((parsed, required_label_of(selector)))
-    return {namespace: LabelIndex(of_namespace) for namespace, of_namespace in found.items()}
+def by_namespace(
+    budgets: Mapping[str, PodDisruptionBudget],
+) -> LazyDict[str, LabelIndex[ParsedBudget] | None]:
+    """Index the budgets of each namespace by label, on first use. Invalid selectors are skipped."""
+
+    def index(namespace: str) -> LabelIndex[ParsedBudget] | None:
+        found: list[tuple[ParsedBudget, RequiredLabel | None]] = []
+        for key, budget in in_namespace(PodDisruptionBudget, budgets, namespace).items():
+            with suppress(SelectorError):
+                selector = parse(budget.spec.selector)
+                found.append(((key, budget, selector), required_label_of(selector)))
+        return LabelIndex(found) if found else None
+
+    return LazyDict(index)
 
 
 class BudgetIndex:
-    """Index of the PodDisruptionBudgets of a snapshot and the pods that each one covers.
+    """Finds the PodDisruptionBudgets that cover a pod.
 
     A budget without a selector covers no pod. A budget with an empty selector covers every pod in
     its namespace.
     """
 
-    def __init__(self, budgets: Mapping[str, PodDisruptionBudget], pods: Iterable[Pod]) -> None:
-        self._selectors = by_namespace(budgets.values())
+    def __init__(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
+        self._selectors = by_namespace(budgets)
         self._cache: dict[tuple[str, ...], list[str]] = {}
-        self.pods: dict[str, list[str]] = {}
-        """Keys of the pods that each budget covers, by the budget's key."""
-        for pod in pods if budgets else ():
+
+    def covered(self, pods: Iterable[Pod]) -> dict[str, list[str]]:
+        """Return the keys of those of the pods that each budget covers, by the budget's key."""
+        found: dict[str, list[str]] = {}
+        for pod in pods:
             for key in self.of(pod):
-                self.pods.setdefault(key, []).append(pod.key)
+                found.setdefault(key, []).append(pod.key)
+        return found
 
     def of(self, pod: Pod) -> list[str]:
         namespace, labels = pod.metadata.namespace, pod.metadata.labels
-        if namespace not in self._selectors:
+        if (selectors := self._selectors[namespace]) is None:
             return []
         shape = namespace, *labels, *labels.values()  # that of its siblings, too
         known = self._cache.get(shape)
         if known is None:
-            candidates = self._selectors[namespace].candidates(labels)
+            candidates = selectors.candidates(labels)
             known = [key for key, _, selector in candidates if selector.matches(labels)]
             self._cache[shape] = known
         return known

@@ -5,13 +5,19 @@ Differences: the controller acts instantly. When a pod is gone, its claims are d
 deleted.
 """
 
-from collections.abc import Iterable, Iterator
+from __future__ import annotations
 
-from kschedx.api.devices import ResourceClaim, ResourceClaimTemplate
+from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
+
 from kschedx.api.meta import ObjectMeta, OwnerReference
+from kschedx.api.optional import RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE
 from kschedx.api.pod import Pod, PodResourceClaim, PodResourceClaimStatus
 from kschedx.api.record import replace
 from kschedx.snapshot.snapshot import Snapshot
+
+if TYPE_CHECKING:
+    from kschedx.api.devices import ResourceClaim
 
 
 def device_claim_name(pod: Pod, entry: PodResourceClaim) -> str | None:
@@ -39,13 +45,13 @@ def with_claims(pod: Pod, snapshot: Snapshot) -> tuple[Pod, tuple[ResourceClaim,
 
 def _from_templates(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, ResourceClaim]]:
     owner = OwnerReference("Pod", pod.name, pod.metadata.uid, "v1", controller=True)
-    existing = snapshot.all(ResourceClaim)
+    existing = snapshot.all(RESOURCE_CLAIM.if_loaded)
     named = {each.name for each in pod.status.resource_claim_statuses}
     for entry in pod.spec.resource_claims:
         if entry.name in named:
             continue
         key = f"{pod.namespace}/{entry.resource_claim_template_name}"
-        template = snapshot.get(ResourceClaimTemplate, key)
+        template = snapshot.get(RESOURCE_CLAIM_TEMPLATE.if_loaded, key)
         if template is None:
             continue
         name = f"{pod.name}-{entry.name}-new"
@@ -58,7 +64,7 @@ def _from_templates(pod: Pod, snapshot: Snapshot) -> Iterator[tuple[str, Resourc
             labels=template.spec.metadata.labels,
             owner_references=(owner,),
         )
-        yield entry.name, ResourceClaim(metadata=metadata, spec=template.spec.spec)
+        yield entry.name, RESOURCE_CLAIM.value(metadata=metadata, spec=template.spec.spec)
 
 
 def create_device_claims(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
@@ -77,7 +83,7 @@ def release_devices(pods: Iterable[Pod], snapshot: Snapshot) -> Snapshot:
     """
     gone = {(pod.namespace, pod.name, pod.metadata.uid) for pod in pods}
     changed = []
-    for claim in snapshot.all(ResourceClaim).values():
+    for claim in snapshot.all(RESOURCE_CLAIM.if_loaded).values():
         users = claim.status.reserved_for
         left = tuple(each for each in users if (claim.namespace, each.name, each.uid) not in gone)
         if len(left) < len(users):

@@ -156,27 +156,29 @@ def _access(cluster: ClusterView, rules: _Rules) -> Access:
             accepted.update(nodes)
         if any(_is_meant(taint, tolerations, cluster) for taint in taints):
             meant.update(nodes)
-    views: Iterable[NodeView] = cluster.nodes.values()
-    if labels or required is not None:
-        affinity = RequiredNodeAffinity(labels, None if required is None else node_terms(required))
-        views = filter(affinity.matches, _candidates(affinity, cluster))
-    return Access(frozenset([node.name for node in views]), frozenset(accepted), frozenset(meant))
+    affinity = RequiredNodeAffinity(labels, None if required is None else node_terms(required))
+    matching = (names for node, names in _candidates(affinity, cluster) if affinity.matches(node))
+    return Access(frozenset[str]().union(*matching), frozenset(accepted), frozenset(meant))
 
 
-def _candidates(affinity: RequiredNodeAffinity, cluster: ClusterView) -> Iterable[NodeView]:
-    """Return the nodes that may match. Each pod of a DaemonSet names its only one."""
-    if affinity.terms is not None and len(affinity.terms) == 1:
+def _candidates(
+    affinity: RequiredNodeAffinity, cluster: ClusterView
+) -> Iterable[tuple[NodeView, Collection[str]]]:
+    """Return the nodes that may match, in groups that match alike, each with an example."""
+    if affinity.keys is not None:
+        return cluster.alike(affinity.keys)
+    if affinity.terms is not None and len(affinity.terms) == 1:  # as in each pod of a DaemonSet
         for field, is_in, name in affinity.terms[0].fields:
             if field == "metadata.name" and is_in:
-                return [cluster.nodes[name]] if name in cluster.nodes else []
-    return cluster.nodes.values()
+                return [(cluster.nodes[name], (name,))] if name in cluster.nodes else []
+    return ((node, (name,)) for name, node in cluster.nodes.items())
 
 
 def _by_taints(cluster: ClusterView, _key: None) -> Mapping[tuple[Taint, ...], Sequence[str]]:
     found: dict[tuple[Taint, ...], list[str]] = {}
-    for name, view in cluster.nodes.items():
-        taints = lasting_taints(view.node) if view.node.spec.taints else ()
-        found.setdefault(tuple(t for t in taints if t.effect in HARD_EFFECTS), []).append(name)
+    for view, names in cluster.alike():
+        taints = lasting_taints(view.node)
+        found.setdefault(tuple(t for t in taints if t.effect in HARD_EFFECTS), []).extend(names)
     return found
 
 

@@ -1,16 +1,22 @@
 """What a view of a cluster computes once for all pods: groups of nodes, and the nominated pods."""
 
-from collections.abc import Collection, Hashable, Iterable, Mapping, Sequence
-from typing import TypeVar
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
+from functools import lru_cache, partial
+from typing import Any, Final, TypeVar
 
+from kschedx.api.overlay import Grouping, KeyOrder
 from kschedx.api.record import cached_property
-from kschedx.cluster.affinity import AffinityTerm
+from kschedx.api.work import Units, charge
+from kschedx.cluster.affinity import AffinityTerm, labels_that_score
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 
 K = TypeVar("K", bound=Hashable)
 Domains = tuple[str | None, ...]
 """A node's values of some labels; None for a label that it lacks."""
+_MAX_GROUPINGS: Final = 256
+_MAX_CACHED_RESULTS: Final = 256
+"""How many results about the pods of a namespace are kept. Each holds on to these pods."""
 
 
 class NodeIndex:
@@ -63,6 +69,51 @@ class NodeIndex:
         for node, key in zip(self._nodes, keys, strict=True):
             groups.setdefault(key, []).append(node)
         return groups
+
+
+class SharedIndexes:
+    """The indexes of nodes that a view shares with all views that are made from it."""
+
+    def __init__(self) -> None:
+        self.order = KeyOrder()
+        self.grouping = lru_cache(_MAX_GROUPINGS)(_new_grouping)
+        self.selections = new_places()
+
+
+def new_places() -> Callable[[Hashable], list[Any]]:
+    """Return a function that gives each key a place for a result and the pods that it is from."""
+    return lru_cache(_MAX_CACHED_RESULTS)(lambda key: [])
+
+
+def _new_grouping(
+    groups_of: Callable[..., Collection[Any]], *args: Hashable
+) -> Grouping[Any, NodeView]:
+    return Grouping(partial(groups_of, *args))
+
+
+def taints_and_labels(keys: tuple[str, ...], node: NodeView) -> tuple[Hashable]:
+    """Put a node into the group of those with the same taints, cordon and values of labels."""
+    spec = node.node.spec
+    return ((spec.taints, spec.unschedulable, *map(node.labels.get, keys)),)
+
+
+def lowest_priority(node: NodeView) -> tuple[float]:
+    """Put a node into the group of those whose least important pod has the same priority."""
+    return (node.lowest_priority,)
+
+
+def has_free(needs: Iterable[tuple[str, int]], node: NodeView) -> tuple[bool, ...]:
+    """Put a node into the group True if it has these amounts to spare."""
+    charge(Units.NODE_OR_POD_PASSED)
+    for name, need in needs:
+        if node.free(name) < need:
+            return ()
+    return (True,)
+
+
+def scoring_labels(node: NodeView) -> Collection[tuple[str, str] | None]:
+    """Put a node into the group of each label by which its pods' affinities may select others."""
+    return [label for terms in node.scored_affinities for label in labels_that_score(terms)]
 
 
 PodsByNode = dict[str, tuple[PodView, ...]]

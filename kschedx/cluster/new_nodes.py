@@ -1,18 +1,24 @@
 """Creates a simulated node, and what drivers publish for it, by copying an existing node."""
 
+from __future__ import annotations
+
 import re
 from collections.abc import Collection, Iterator
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from kschedx.api.devices import IMPLICIT_PREFIX, DeviceClass, ResourceSlice
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import TAINT_PREFIX, Node, Taint
+from kschedx.api.optional import DEVICE_CLASS, IMPLICIT_PREFIX, RESOURCE_SLICE
 from kschedx.api.record import replace
 from kschedx.api.storage import CSINode
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE
 from kschedx.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.ecosystem.taints import STARTING, TEMPORARY
 from kschedx.snapshot.snapshot import Snapshot
+
+if TYPE_CHECKING:
+    from kschedx.api.devices import ResourceSlice
+
 
 _NOT_READY: Final = f"{TAINT_PREFIX}not-ready"
 _PLACES: Final = (ZONE, REGION, BETA_ZONE, BETA_REGION)
@@ -100,7 +106,7 @@ def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINod
     volumes = snapshot.get(CSINode, like)
     if volumes is not None:
         yield replace(volumes, metadata=replace(volumes.metadata, name=name, uid=""))
-    for item in snapshot.all(ResourceSlice).values():
+    for item in snapshot.all(RESOURCE_SLICE.if_loaded).values():
         if item.spec.node_name == like:
             pool = replace(item.spec.pool, name=f"{item.spec.pool.name}-{name}")
             spec = replace(item.spec, node_name=name, pool=pool)
@@ -110,7 +116,10 @@ def drivers_objects(name: str, like: str, snapshot: Snapshot) -> Iterator[CSINod
 
 def resources_of_devices(node: str, snapshot: Snapshot) -> dict[str, int]:
     """Return the most that the node's devices can provide of each resource of a DeviceClass."""
-    slices, classes = snapshot.all(ResourceSlice).values(), snapshot.all(DeviceClass).values()
+    slices, classes = (
+        snapshot.all(RESOURCE_SLICE.if_loaded).values(),
+        snapshot.all(DEVICE_CLASS.if_loaded).values(),
+    )
     count = sum(len(item.spec.devices) for item in slices if item.spec.node_name == node)
     names = (n for c in classes for n in (c.spec.extended_resource_name, IMPLICIT_PREFIX + c.name))
     return {name: count for name in names if name and count}

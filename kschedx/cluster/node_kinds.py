@@ -88,12 +88,13 @@ def is_openshift(snapshot: Snapshot) -> bool:
 
 def is_one_computer(cluster: ClusterView) -> bool:
     """Return whether the whole cluster, with its control plane, runs on one computer."""
-    nodes = [view.node for view in cluster.nodes.values()]
-    if len(nodes) == 1 and (
-        is_control_plane(nodes[0]) or known.SELF_CONTAINED_LABEL in known.kind_labels(nodes[0])
+    nodes = cluster.nodes.values()
+    if len(nodes) == 1 and any(
+        is_control_plane(view.node) or known.SELF_CONTAINED_LABEL in known.kind_labels(view.node)
+        for view in nodes
     ):
         return True
-    return bool(nodes) and all(map(is_local, nodes))
+    return bool(nodes) and all(is_local(view.node) for view in nodes)
 
 
 def is_made_by_provider(node: Node) -> bool:

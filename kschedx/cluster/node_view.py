@@ -180,8 +180,8 @@ class NodeView:
         """
         view = NodeView(self.node, pods)
         old, new = self.__dict__, view.__dict__
-        if "allocatable" in old:
-            new["allocatable"] = old["allocatable"]
+        for name in old.keys() & ("allocatable", "image_names"):
+            new[name] = old[name]
         if "host_ports" in old or any(pod.host_ports for pod in gone):
             new["host_ports"] = self._ports_after(added, gone)
         if "requested" in old:

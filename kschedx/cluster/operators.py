@@ -1,7 +1,5 @@
 """Finds the operator or deployment tool that manages an object and may revert changes to it."""
 
-from typing import Final
-
 from kschedx.api.meta import Object, OwnerReference
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
@@ -13,10 +11,8 @@ from kschedx.ecosystem.operators import OWNER_KINDS, OwnerKind
 from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
 from kschedx.ecosystem.top_owners import TOPS_BY_LABEL
 from kschedx.snapshot.custom_resources import CustomResource
-from kschedx.snapshot.kinds import ALL, is_group_meant
+from kschedx.snapshot.kinds import BY_NAME, is_group_meant
 from kschedx.snapshot.snapshot import Snapshot
-
-_TYPES: Final = {kind.name: kind.type for kind in ALL}
 
 
 class Operated(Record):
@@ -44,7 +40,7 @@ class Operated(Record):
 
 def find_object(target: ObjectIdentity, snapshot: Snapshot) -> Object | None:
     """Return the object that a step changes; None if it is not in the snapshot."""
-    kind = _TYPES.get(target.kind)
+    kind = BY_NAME[target.kind].type_if_loaded if target.kind in BY_NAME else None
     key = f"{target.namespace}/{target.name}".removeprefix("/")
     return snapshot.get(kind, key) if kind is not None else None
 

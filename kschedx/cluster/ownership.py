@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
 from typing import Final, Generic, NamedTuple, TypeVar
 
-from kschedx.api.caching import cached_for_last
+from kschedx.api.caching import LazyDict, cached_for_last
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
@@ -27,7 +27,7 @@ from kschedx.api.workloads.workload import (
     as_rollable,
 )
 from kschedx.snapshot.kinds import BY_TYPE, POD_OWNERS, ROLLED_OUT, WORKLOADS, WORKLOADS_BY_NAME
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.snapshot.snapshot import Snapshot, in_namespace
 
 T = TypeVar("T", bound=Object)
 
@@ -129,14 +129,14 @@ def _controller_of(item: Object) -> Owner | None:
 class _OwnerIndex(Generic[T]):
     """The objects of one kind by namespace and owner. A namespace is indexed on first use."""
 
-    def __init__(self, items: Mapping[str, T]) -> None:
-        self._by_namespace: dict[str, list[T]] = defaultdict(list)
-        for item in items.values():
-            self._by_namespace[item.metadata.namespace].append(item)
+    def __init__(self, kind: type[T], items: Mapping[str, T]) -> None:
+        self._by_namespace = LazyDict[str, Sequence[T]](
+            lambda namespace: list(in_namespace(kind, items, namespace).values())
+        )
         self._places: dict[object, dict[Owner | None, list[int]]] = {}
 
     def in_namespace(self, namespace: str) -> Sequence[T]:
-        return self._by_namespace.get(namespace, ())
+        return self._by_namespace[namespace]
 
     def places_of(
         self, owner: Owner, find_owner: Callable[[T], Owner | None] = _controller_of
@@ -153,12 +153,12 @@ class _OwnerIndex(Generic[T]):
 
 @cached_for_last
 def _pod_index(pods: Mapping[str, Pod]) -> _OwnerIndex[Pod]:
-    return _OwnerIndex(pods)
+    return _OwnerIndex(Pod, pods)
 
 
 @cached_for_last
 def _replica_set_index(sets: Mapping[str, ReplicaSet]) -> _OwnerIndex[ReplicaSet]:
-    return _OwnerIndex(sets)
+    return _OwnerIndex(ReplicaSet, sets)
 
 
 def replica_sets_of(snapshot: Snapshot, workload: Workload) -> tuple[ReplicaSet, ...]:

@@ -44,6 +44,15 @@ class RequiredNodeAffinity(Record):
             None if required is None else node_terms(required),
         )
 
+    @property
+    def keys(self) -> frozenset[str] | None:
+        """The node labels that decide; None if a node's name counts too."""
+        terms = [each.term for each in self.terms or ()]
+        if any(term.match_fields for term in terms):
+            return None
+        in_terms = (rule.key for term in terms for rule in term.match_expressions)
+        return frozenset((*dict(self.labels), *in_terms))
+
     def matches(self, node: NodeView) -> bool:
         labels = node.labels
         for key, value in self.labels:

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api.meta import ObjectMeta, OwnerReference
+from kschedx.api.optional import VOLCANO
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.release import Release
@@ -18,7 +19,6 @@ from kschedx.api.volcano import (
     DEFAULT_QUEUE,
     GROUP_ANNOTATION,
     TASK_ANNOTATION,
-    VOLCANO,
     PodGroup,
     PodGroupSpec,
     Queue,

@@ -167,7 +167,8 @@ def revisions_of(workload: Workload, snapshot: Snapshot) -> list[Revision]:
     """Return the revisions of a workload, the newest first."""
     owner = Owner.of(workload)
     kind = ReplicaSet if workload.uses_replica_sets else ControllerRevision
-    return sorted(_by_owner(snapshot.all(kind)).get(owner, ()), key=_order, reverse=True)
+    stored = snapshot.in_namespace(kind, owner.namespace)
+    return sorted(_by_owner(stored).get(owner, ()), key=_order, reverse=True)
 
 
 def previous_revision(workload: Workload, snapshot: Snapshot) -> Revision | None:

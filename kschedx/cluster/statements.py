@@ -11,7 +11,7 @@ from kschedx.api.meta import Object
 from kschedx.api.other_object import OtherObject
 from kschedx.api.published import Hidden, published
 from kschedx.api.record import Record
-from kschedx.snapshot.kinds import BY_TYPE
+from kschedx.snapshot.kinds import BY_NAME
 
 
 class StatementKind(enum.StrEnum):
@@ -40,7 +40,7 @@ class Origin(Record):
     def of(cls, item: Object, field: str) -> Self:
         if isinstance(item, OtherObject):
             return cls(item.identity[1], item.namespace, item.identity[2], field)
-        kind = BY_TYPE.get(type(item))
+        kind = BY_NAME.get(item.kind_name)
         return cls(kind.kind if kind else item.kind_name, item.namespace, item.name, field)
 
 

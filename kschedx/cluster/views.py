@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from functools import lru_cache
 from itertools import chain
 from operator import is_
 from typing import Any, Final, TypeVar
@@ -13,25 +12,39 @@ from typing import Any, Final, TypeVar
 from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.overlay import changed_keys, updated
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property
 from kschedx.api.selectors import Selector, shared
 from kschedx.api.work import Units, charge
 from kschedx.cluster.accounting import Accounting
-from kschedx.cluster.affinity import AffinityTerm, AffinityTerms, required_anti_terms
+from kschedx.cluster.affinity import (
+    AffinityTerm,
+    AffinityTerms,
+    required_anti_terms,
+)
 from kschedx.cluster.clock import Calendar, latest_time
 from kschedx.cluster.device_claims import release_devices, with_claims
-from kschedx.cluster.indexes import NodeIndex, NominatedPods
+from kschedx.cluster.indexes import (
+    NodeIndex,
+    NominatedPods,
+    SharedIndexes,
+    has_free,
+    lowest_priority,
+    new_places,
+    scoring_labels,
+    taints_and_labels,
+)
 from kschedx.cluster.mutations.new_pod import replacement_of
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
+from kschedx.cluster.view_changes import ViewChanges
 from kschedx.snapshot.snapshot import Snapshot
 
 K = TypeVar("K", bound=Hashable)
 T = TypeVar("T")
-
-_MAX_CACHED_RESULTS: Final = 256
-"""How many results about the pods of a namespace are kept. Each holds on to these pods."""
+_ByNamespace = Mapping[str, Mapping[str, Sequence[PodView]]]
+"""The pods on nodes, by namespace and then by node name."""
 
 
 class ClusterView:
@@ -46,9 +59,9 @@ class ClusterView:
         self,
         snapshot: Snapshot,
         accounting: Accounting,
-        nodes: dict[str, NodeView],
+        nodes: Mapping[str, NodeView],
         waiting: dict[str, PodView],
-        by_namespace: Mapping[str, Mapping[str, Sequence[PodView]]],
+        by_namespace: _ByNamespace | None = None,
     ) -> None:
         self.snapshot = snapshot
         self.accounting = accounting
@@ -56,7 +69,16 @@ class ClusterView:
         """The nodes by name, in the snapshot's order."""
         self.waiting = waiting
         """Pods without a node, by key, in the snapshot's order."""
-        self._by_namespace = by_namespace
+        if by_namespace is not None:
+            self._by_namespace = by_namespace
+
+    @cached_property
+    def _by_namespace(self) -> _ByNamespace:
+        found: dict[str, dict[str, list[PodView]]] = {}
+        for view in self.nodes.values():
+            for pod in view.pods:
+                found.setdefault(pod.namespace, {}).setdefault(view.name, []).append(pod)
+        return found
 
     @classmethod
     def of(cls, snapshot: Snapshot, accounting: Accounting | None = None) -> ClusterView:
@@ -65,34 +87,18 @@ class ClusterView:
         builder.add(snapshot.all(Pod))
         return builder.build(snapshot)
 
-    def updated_to(self, snapshot: Snapshot, pod_keys: Iterable[str] | None = None) -> ClusterView:
+    def updated_to(self, snapshot: Snapshot) -> ClusterView:
         """Return the view of a similar snapshot, sharing the views of unchanged pods and nodes.
 
         This view must show the pods and nodes of its own snapshot, as one from `of` does.
-        `pod_keys` are the keys of the changed pods, if the caller has them already.
         """
         if snapshot is self.snapshot:
             return self
-        charge(Units.NODE_OR_POD_PASSED * len(snapshot.all(Pod)))
-        pods, nodes = snapshot.all(Pod), snapshot.all(Node)
-        names = set(self.snapshot.changed_keys(Node, snapshot))
-        for key in self.snapshot.changed_keys(Pod, snapshot) if pod_keys is None else pod_keys:
-            versions = filter(None, (self.snapshot.get(Pod, key), pods.get(key)))
-            names.update(pod.spec.node_name for pod in versions)
-        known = {
-            pod.key: pod for name in names & self.nodes.keys() for pod in self.nodes[name].pods
-        }
-        known |= self.waiting
-        placed: dict[str, list[PodView]] = {name: [] for name in (*names, "")}
-        for key, pod in pods.items():
-            if pod.spec.node_name in placed and not pod.terminal:
-                old = known.get(key)
-                view = old if old is not None and old.pod is pod else self.view(pod)
-                placed[pod.spec.node_name].append(view)
-        changed: dict[str, NodeView | None] = dict.fromkeys(self.nodes.keys() - nodes.keys())
-        changed |= {n: NodeView(node, tuple(placed[n])) for n, node in nodes.items() if n in names}
-        waiting = {view.key: view for view in placed[""]}
-        return self._replace_nodes(changed, waiting).with_snapshot(snapshot)
+        return self._replace_nodes(*self._changes.to(snapshot)).with_snapshot(snapshot)
+
+    @cached_property
+    def _changes(self) -> ViewChanges:
+        return ViewChanges(self.snapshot, self.accounting, self.nodes, self.waiting)
 
     def pod_views(self) -> dict[str, PodView]:
         placed = {view.key: view for node in self.nodes.values() for view in node.pods}
@@ -122,6 +128,34 @@ class ClusterView:
     def index(self) -> NodeIndex:
         return NodeIndex(self.nodes.values())
 
+    @cached_property
+    def _shared(self) -> SharedIndexes:
+        return SharedIndexes()
+
+    def grouped(
+        self, groups_of: Callable[..., Collection[K]], *args: Hashable
+    ) -> Mapping[K, AbstractSet[str]]:
+        """Return the names of the nodes in each of the groups `groups_of(*args, node)`.
+
+        Only the nodes that differ from those of the last such call on a related view are looked at.
+        """
+        return self._shared.grouping(groups_of, *args).of(self.nodes)
+
+    @cached_property
+    def by_lowest_priority(self) -> Mapping[float, AbstractSet[str]]:
+        return self.grouped(lowest_priority)
+
+    def nodes_with_free(self, amounts: Mapping[str, int]) -> list[NodeView]:
+        """Return the nodes on which no pod requests these amounts, in the order of `nodes`."""
+        needs = tuple([(name, need) for name, need in amounts.items() if need > 0])
+        names = self.grouped(has_free, needs).get(True, ())
+        return [self.nodes[name] for name in self.in_order(names)]
+
+    def alike(self, labels: Iterable[str] = ()) -> list[tuple[NodeView, AbstractSet[str]]]:
+        """Group the nodes by taints, cordon and these labels. Return any node of each group too."""
+        groups = self.grouped(taints_and_labels, tuple(sorted(set(labels))))
+        return [(self.nodes[next(iter(names))], names) for names in groups.values()]
+
     def cached_for_nodes(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
         """Return `compute(self, key)`, which must read only Node objects, and no pods.
 
@@ -139,18 +173,14 @@ class ClusterView:
 
         Views that are made from this one by changing other pods share the result.
         """
-        pods, last = self._by_namespace.get(namespace), self._last_result((compute, namespace, key))
+        if new_places not in self._node_cache:
+            self._node_cache[new_places] = new_places()
+        pods = self._by_namespace.get(namespace)
+        last = self._node_cache[new_places]((compute, namespace, key))
         if not last or last[0] is not pods:
             last[:] = pods, compute(self, namespace, key)
         result: T = last[1]
         return result
-
-    def _last_result(self, key: Hashable) -> list[Any]:
-        """Return the place for a result and the pods that it is from. Related views share it."""
-        if _new_places not in self._node_cache:
-            self._node_cache[_new_places] = _new_places()
-        place: list[Any] = self._node_cache[_new_places](key)
-        return place
 
     def cached_for_pods(self, compute: Callable[[ClusterView, K], T], key: K) -> T:
         """Return `compute(self, key)`, which may read anything. Only this view has the result."""
@@ -170,6 +200,12 @@ class ClusterView:
     @cached_property
     def affinity_nodes(self) -> tuple[NodeView, ...]:
         return tuple(node for node in self.nodes.values() if node.pods_with_affinity)
+
+    def nodes_that_may_score(self, pod: PodView) -> Iterable[NodeView]:
+        """Return the nodes whose `scored_affinities` may select the pod, in any order."""
+        groups = self.grouped(scoring_labels)
+        names = (groups.get(label, ()) for label in (None, *pod.labels.items()))
+        return map(self.nodes.__getitem__, set[str]().union(*names))
 
     @cached_property
     def required_anti_affinity_nodes(self) -> tuple[NodeView, ...]:
@@ -214,9 +250,7 @@ class ClusterView:
 
     def in_order(self, names: Collection[str]) -> list[str]:
         """Return these names of nodes in the order of `nodes`, without a look at the others."""
-        if len(names) < 2:
-            return list(names)
-        return sorted(names, key=self.cached_for_nodes(_positions, None).__getitem__)
+        return self._shared.order.sort(names, self.nodes)
 
     def pods_in_namespace(self, namespace: str) -> Mapping[str, Sequence[PodView]]:
         return self._by_namespace.get(namespace, {})
@@ -226,7 +260,7 @@ class ClusterView:
 
         Only the nodes whose pods have changed since the last such call are searched again.
         """
-        last = self._last_result((namespace, shared(selector)))
+        last = self._shared.selections((namespace, shared(selector)))
         by_node = self.pods_in_namespace(namespace)
         before: Mapping[str, Sequence[PodView]] = last[0] if last else {}
         known: Mapping[str, Sequence[PodView]] = last[1] if last else {}
@@ -312,16 +346,13 @@ class ClusterView:
             indexes = self.nodes, waiting, self._by_namespace
             new = ClusterView(self.snapshot, self.accounting, *indexes)
             return self._copy_cache_to(new, _NODE_CACHES)
-        charge(Units.CLUSTER_CHANGED + len(self.nodes) // Units.NODES_COPIED_PER_UNIT)
-        changed = self.nodes.copy()
+        charge(Units.CLUSTER_CHANGED)
+        kept = {name: view for name, view in nodes.items() if view is not None}
+        changed = updated(self.nodes, kept, [name for name in nodes if name not in kept])
         by_namespace = dict(self._by_namespace)
         touched: dict[str, dict[str, Sequence[PodView]]] = {}
         for name, view in nodes.items():
-            old = changed.get(name)
-            if view is None:
-                changed.pop(name, None)
-            else:
-                changed[name] = view
+            old = self.nodes.get(name)
             pods = view.pods if view is not None else ()
             for namespace in _changed_namespaces(old.pods if old is not None else (), pods):
                 if namespace not in touched:
@@ -337,8 +368,7 @@ class ClusterView:
             else:
                 by_namespace.pop(namespace, None)
         new = ClusterView(self.snapshot, self.accounting, changed, waiting, by_namespace)
-        if waiting is self.waiting:
-            self._copy_cache_to(new, ("nominated",))
+        self._copy_cache_to(new, ("nominated",) if waiting is self.waiting else ())
         return self._update_caches_of(new, nodes)
 
     def _update_caches_of(self, new: ClusterView, names: Collection[str]) -> ClusterView:
@@ -360,6 +390,7 @@ class ClusterView:
         return self._copy_cache_to(new, ("required_anti_affinities",)) if is_same else new
 
     def _copy_cache_to(self, new: ClusterView, names: Iterable[str]) -> ClusterView:
+        new._shared = self._shared
         for name in self.__dict__.keys() & names:
             new.__dict__[name] = self.__dict__[name]
         return new
@@ -373,13 +404,10 @@ class ClusterView:
     def with_only(self, views: Collection[NodeView]) -> ClusterView:
         if len(views) == len(self.nodes):
             return self
-        gathered: dict[str, dict[str, list[PodView]]] = {name: {} for name in self._by_namespace}
-        for view in views:
-            for pod in view.pods:
-                gathered[pod.namespace].setdefault(view.name, []).append(pod)
         nodes = {view.name: view for view in views}
-        new = ClusterView(self.snapshot, self.accounting, nodes, self.waiting, gathered)
-        return self._copy_cache_to(new, ("nominated",))
+        new = ClusterView(self.snapshot, self.accounting, nodes, self.waiting)
+        new.nominated = self.nominated
+        return new
 
     def without_node(self, name: str) -> ClusterView:
         """Return a cluster view without this node and its pods.
@@ -436,7 +464,7 @@ class ClusterView:
 
     def without_pods(self, keys: Iterable[str]) -> ClusterView:
         gone = set(keys)
-        ended = [self.snapshot.all(Pod)[key] for key in gone & self.snapshot.all(Pod).keys()]
+        ended = list(filter(None, map(self.snapshot.all(Pod).get, gone)))
         return self._without(gone).with_snapshot(release_devices(ended, self.snapshot))
 
     def _without(self, gone: Collection[str]) -> ClusterView:
@@ -480,13 +508,13 @@ class ClusterView:
         keys = set(keys)
         changed = self.without_pods(keys) if kind is Pod else self
         snapshot = changed.snapshot
-        for key in keys & snapshot.all(kind).keys():
+        for key in sorted(filter(snapshot.all(kind).__contains__, keys)):
             snapshot = snapshot.without_object(kind, key)
         changed = changed.with_snapshot(snapshot)
         if kind is not Pod:
             return changed
         # Counted anew: a host port that two pods hold is still in use when one of them is deleted.
-        touched = [view for name, view in changed.nodes.items() if view is not self.nodes[name]]
+        touched = [changed.nodes[name] for name in changed_keys(self.nodes, changed.nodes)]
         return changed.with_nodes(NodeView(view.node, view.pods) for view in touched)
 
     def with_snapshot(self, snapshot: Snapshot) -> ClusterView:
@@ -549,14 +577,6 @@ anti-affinity.
 """
 _NODE_CACHES: Final = (*_AFFINITY_CACHES, "_node_cache")
 """Names of the cached properties that stay valid as long as no node or pod on a node changes."""
-
-
-def _positions(cluster: ClusterView, _: None) -> dict[str, int]:
-    return {name: position for position, name in enumerate(cluster.nodes)}
-
-
-def _new_places() -> Callable[[Hashable], list[Any]]:
-    return lru_cache(_MAX_CACHED_RESULTS)(lambda key: [])
 
 
 def _changed_namespaces(before: Sequence[PodView], after: Sequence[PodView]) -> set[str]:

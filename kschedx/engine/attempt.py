@@ -1,16 +1,21 @@
 """The result of one scheduling cycle for one pod: filter verdicts, scores and preemption."""
 
+from __future__ import annotations
+
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.api.label_syntax import join_errors
 from kschedx.api.published import published
 from kschedx.api.record import Record, cached_property, field
 from kschedx.api.words import join_names
 from kschedx.cluster.pod_view import PodView
-from kschedx.engine.batch import Batch
 from kschedx.engine.causes.cause import FITS, Cause, FilterFailed, FilterResult
 from kschedx.engine.traces import NodeTrace, Traces, Verdict
+
+if TYPE_CHECKING:
+    from kschedx.engine.batch import Batch
+
 
 UNKNOWN_SCORING: Final = "the scoring of this pod's scheduler"
 """The text in `Attempt.not_modelled` if kschedx does not know how the scheduler scores nodes.

@@ -130,6 +130,10 @@ class FilterPlugin(Plugin):
         """Return a key for a state from `prepare`. States with equal keys filter alike."""
         return object()
 
+    def deciding_labels(self, state: Any) -> frozenset[str] | None:
+        """Return the labels that `filter` reads beside taints and cordon; None if it reads more."""
+        return None
+
     def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
         """Return groups of nodes for which `filter` and `add_details` give the same result.
 

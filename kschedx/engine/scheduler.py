@@ -2,23 +2,26 @@
 
 from __future__ import annotations
 
+import copy
 import enum
 from collections.abc import Iterable, Mapping, Sequence
-from typing import ClassVar
+from typing import TYPE_CHECKING, ClassVar, Self
 
-from kschedx.api.devices import ResourceClaim
 from kschedx.api.errors import UsageError
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.batch import Batch, BatchVictim
 from kschedx.engine.decision import Decision, decision_of
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.queue import Rank, SimulatedQueue
 from kschedx.engine.rules import HypotheticalRules, Rules
 from kschedx.engine.traces import Verdict
+
+if TYPE_CHECKING:
+    from kschedx.api.devices import ResourceClaim
+    from kschedx.engine.batch import Batch, BatchVictim
 
 
 class Ability(enum.Enum):
@@ -93,6 +96,13 @@ class Scheduler:
     def hold_verdict(self, pod: PodView, cluster: ClusterView) -> Verdict | None:
         """Return the verdict that keeps the pod out of the scheduling queue, if any."""
         return None
+
+    def place(self, pod: PodView, cluster: ClusterView, *, dry_runs: bool = False) -> Attempt:
+        """Like `attempt`, for a caller that asks where the pod goes, and not why.
+
+        The attempt may lack the nodes that reject the pod, so its message must not be used.
+        """
+        return self.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
 
     def serves(self, pod: PodView) -> bool:
         return pod.pod.spec.scheduler_name in self.scheduler_names
@@ -220,6 +230,11 @@ class Decisions:
         self.scheduler = scheduler
         self.with_ties = True
         """Whether a preemption must name all its best nodes. The first alone is faster to find."""
+
+    def without_ties(self) -> Self:
+        other = copy.copy(self)
+        other.with_ties = False
+        return other
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         """Try to schedule these pending pods together; return the decisions by pod key."""

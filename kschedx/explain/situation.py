@@ -10,8 +10,8 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.engine.causes.claims import StorageExhausted
-from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.never_tried import SchedulerNotServed, SchedulingGated
+from kschedx.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.engine.causes.room import (
     ClaimInUse,
     DiskInUse,
@@ -193,7 +193,7 @@ def _certain(causes: Iterable[Cause]) -> list[Cause]:
 def _is_capacity_cause(cause: Cause) -> bool:
     if isinstance(cause, StorageExhausted) and not cause.capacities:
         return False  # the capacity is unknown, which does not mean that none is left
-    if isinstance(cause, TooFewDevices):
+    if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
         return bool(cause.lacking) and all(request.matching_count for request in cause.lacking)
     return isinstance(cause, _CAPACITY_CAUSES)
 
@@ -207,7 +207,7 @@ def _too_small(node: NodeView, causes: Sequence[Cause]) -> bool:
         )
         or (isinstance(cause, TooManyPods) and cause.allocatable < 1)
         or (
-            isinstance(cause, TooFewDevices)
+            isinstance(cause, TOO_FEW_DEVICES.if_loaded)
             and any(r.matching_count < (r.count or 1) for r in cause.lacking)
         )
         or (isinstance(cause, VolumeLimitReached) and cause.adding > cause.limit)

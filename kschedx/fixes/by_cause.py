@@ -6,12 +6,13 @@ The edits are only candidates. The caller must verify them in a simulation.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
-from kschedx.api.devices import DeviceClass
+from kschedx.api.deferred import ByClass, entry_for
 from kschedx.api.errors import KschedxError
 from kschedx.api.label_syntax import is_label
 from kschedx.api.node import UNSCHEDULABLE, Taint
+from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import CPU, amount
 from kschedx.api.record import Record
@@ -41,8 +42,6 @@ from kschedx.ecosystem.operator_pods import DATA_ON_NODE
 from kschedx.ecosystem.taints import UNHEALTHY
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import ProvisionedElsewhere, VolumeOutOfReach
-from kschedx.engine.causes.device_findings import InUse, Tainted
-from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.causes.neighbours import (
     AffinityLabelMissing,
     NoPodToBeNear,
@@ -51,6 +50,7 @@ from kschedx.engine.causes.neighbours import (
     SkewTooLarge,
     SpreadLabelMissing,
 )
+from kschedx.engine.causes.optional import NO_DEVICES
 from kschedx.engine.causes.placement import NodeAffinityMismatch, NodeCordoned, UntoleratedTaint
 from kschedx.engine.causes.room import (
     ClaimInUse,
@@ -63,12 +63,6 @@ from kschedx.engine.causes.room import (
 from kschedx.fixes.edits.claims import ForgetNode, RecreateClaim
 from kschedx.fixes.edits.corrections import CorrectTaint, SelectOtherValue
 from kschedx.fixes.edits.deletions import DeletePods
-from kschedx.fixes.edits.devices import (
-    DeleteDeviceClaim,
-    RequestFewerDevices,
-    ServeResource,
-    TolerateDeviceTaint,
-)
 from kschedx.fixes.edits.edit import Edit
 from kschedx.fixes.edits.nodes import LabelNode, LabelNodes, RaiseMaxPods, RemoveTaint, Uncordon
 from kschedx.fixes.edits.placement import (
@@ -94,6 +88,10 @@ from kschedx.fixes.edits.resources import (
     LowerRequest,
     largest_request,
 )
+
+if TYPE_CHECKING:
+    from kschedx.engine.causes.devices import NoDevices
+
 
 _MAX_DELETED_PODS: Final = 3
 _MAX_CONTAINERS: Final = 10
@@ -138,7 +136,7 @@ class PodAndRejectingNode(Record):
 
 def edits_for(cause: Cause, on: PodAndRejectingNode) -> Iterator[Edit]:
     """Yield single edits that could remove the cause on this node, the cheapest first."""
-    propose = _EDITS.get(type(cause))
+    propose = entry_for(type(cause), _EDITS)
     if propose is None or is_serverless(on.node.node):  # no edit makes it take an ordinary pod
         return
     fixed = is_made_by_provider(on.node.node)
@@ -288,8 +286,10 @@ def _device_class_edits(resource: str, on: PodAndRejectingNode) -> Iterator[Edit
     vendor = resource.partition("/")[0].split(".")[-2:]
     if any(resource in node.node.status.capacity for node in on.cluster.nodes.values()):
         return
-    for name, item in sorted(on.cluster.snapshot.all(DeviceClass).items()):
+    for name, item in sorted(on.cluster.snapshot.all(DEVICE_CLASS.if_loaded).items()):
         if item.spec.extended_resource_name is None and name.split(".")[-2:] == vendor:
+            from kschedx.fixes.edits.devices import ServeResource
+
             yield ServeResource(name, resource)
 
 
@@ -411,11 +411,19 @@ def _device_edits(cause: NoDevices, on: PodAndRejectingNode) -> Iterator[Edit]:
     if cause.stopped_at is not None or len(cause.lacking) != 1:
         return
     request = cause.lacking[0]
+    from kschedx.engine.causes.device_findings import InUse, Tainted
+
     taints = {
         (each.key, each.value, each.effect)
         for group in request.groups
         if isinstance(each := group.obstacle, Tainted)
     }
+    from kschedx.fixes.edits.devices import (
+        DeleteDeviceClaim,
+        RequestFewerDevices,
+        TolerateDeviceTaint,
+    )
+
     if not request.resource:
         for taint in sorted(taints):
             yield TolerateDeviceTaint(request.claim, request.request, Taint(*taint))
@@ -530,7 +538,7 @@ def missing_labels(key: str, cluster: ClusterView) -> Iterator[LabelNodes]:
         yield LabelNodes(key, values, source)
 
 
-_EDITS: Final[dict[type[Cause], Callable[[Any, PodAndRejectingNode], Iterable[Edit]]]] = {
+_EDITS: Final[ByClass[Callable[[Any, PodAndRejectingNode], Iterable[Edit]]]] = {
     NodeCordoned: lambda _, on: [Uncordon(on.node.name)],
     UntoleratedTaint: _taint_edits,
     NodeAffinityMismatch: _node_affinity_edits,
@@ -542,7 +550,7 @@ _EDITS: Final[dict[type[Cause], Callable[[Any, PodAndRejectingNode], Iterable[Ed
     DiskInUse: lambda cause, on: _delete_only_conflict((cause.pod,), 1, on),
     VolumeOutOfReach: _unreachable_volume_edits,
     ProvisionedElsewhere: _selected_node_edits,
-    NoDevices: _device_edits,
+    NO_DEVICES: _device_edits,
     SkewTooLarge: _skew_edits,
     NoPodToBeNear: _pod_affinity_edits,
     PodToBeApartFrom: _anti_affinity_edits,

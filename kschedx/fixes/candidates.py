@@ -10,8 +10,8 @@ from heapq import nsmallest
 from itertools import islice, product
 from typing import Final
 
-from kschedx.api.devices import DeviceClass
 from kschedx.api.node import UNSCHEDULABLE
+from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
 from kschedx.api.similar import closest_names
 from kschedx.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
@@ -25,8 +25,8 @@ from kschedx.ecosystem.taints import purpose_of
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
 from kschedx.engine.causes.claims import ClaimNotBound, ClaimNotFound
-from kschedx.engine.causes.devices import DeviceClassNotFound, NoDevices, SelectorFailed
 from kschedx.engine.causes.neighbours import NoPodToBeNear, PodToBeApartFrom
+from kschedx.engine.causes.optional import DEVICE_CLASS_NOT_FOUND, NO_DEVICES, SELECTOR_FAILED
 from kschedx.engine.causes.placement import NodeAffinityMismatch, NodeCordoned, UntoleratedTaint
 from kschedx.engine.causes.room import ClaimInUse, HostPortTaken, InsufficientResource, TooManyPods
 from kschedx.engine.traces import AlikeNodes, NodeTrace
@@ -40,14 +40,9 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.claims import ProvideClaim
 from kschedx.fixes.edits.corrections import SelectOtherValue
 from kschedx.fixes.edits.deletions import DeletePods
-from kschedx.fixes.edits.devices import (
-    CheckAttribute,
-    CheckAttributeInClass,
-    RequestFewerDevices,
-    UseDeviceClass,
-)
 from kschedx.fixes.edits.edit import Edit, Edits, PodEdit
 from kschedx.fixes.edits.nodes import LabelNode
+from kschedx.fixes.edits.optional import REQUEST_FEWER_DEVICES
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.edits.priority import AllowPreemption, RaisePriority
 from kschedx.fixes.edits.resources import LowerAmount
@@ -72,12 +67,12 @@ def is_fixable(attempt: Attempt) -> bool:
     if attempt.winners:
         return False
     if attempt.prefilter is not None:
-        known = (ClaimNotBound, ClaimNotFound, DeviceClassNotFound)
+        known = (ClaimNotBound, ClaimNotFound, DEVICE_CLASS_NOT_FOUND.if_loaded)
         return any(isinstance(cause, known) for cause in attempt.prefilter.causes)
     return (
         bool(attempt.traces)
         or attempt.narrowed_to is not None
-        or isinstance(attempt.error_cause, SelectorFailed)
+        or isinstance(attempt.error_cause, SELECTOR_FAILED.if_loaded)
     )
 
 
@@ -130,7 +125,7 @@ def suspects(attempt: Attempt, cluster: ClusterView) -> list[tuple[str, ...]]:
 
     def of_others(cause: Cause, on: PodAndRejectingNode) -> Iterator[Edit]:
         for edit in deletions_for(cause, on) if not isinstance(cause, InsufficientResource) else ():
-            if isinstance(cause, NoDevices) or edit.node != on.node.name:
+            if isinstance(cause, NO_DEVICES.if_loaded) or edit.node != on.node.name:
                 yield edit
 
     sets = sorted(set(_per_node(attempt, cluster, of_others, _closed_nodes(attempt))), key=_rank)
@@ -158,7 +153,7 @@ def _rank(edits: Edits) -> tuple[object, ...]:
     cuts = (
         edit
         for edit in edits
-        if isinstance(edit, LowerAmount | ReduceReplicas | RequestFewerDevices)
+        if isinstance(edit, (LowerAmount, ReduceReplicas, REQUEST_FEWER_DEVICES.if_loaded))
     )
     return (
         max(edit.cost for edit in edits),
@@ -340,12 +335,16 @@ def _device_edits(attempt: Attempt, cluster: ClusterView) -> Iterator[Edits]:
     attribute.
     """
     for cause in attempt.prefilter.causes if attempt.prefilter is not None else ():
-        if isinstance(cause, DeviceClassNotFound):
-            classes = sorted(cluster.snapshot.all(DeviceClass))
+        if isinstance(cause, DEVICE_CLASS_NOT_FOUND.if_loaded):
+            from kschedx.fixes.edits.devices import UseDeviceClass
+
+            classes = sorted(cluster.snapshot.all(DEVICE_CLASS.if_loaded))
             for name in closest_names(cause.device_class, classes, _MAX_CLASSES):
                 yield (UseDeviceClass(cause.claim, cause.request, cause.device_class, name),)
     failed = attempt.error_cause
-    if isinstance(failed, SelectorFailed) and failed.missing:
+    if isinstance(failed, SELECTOR_FAILED.if_loaded) and failed.missing:
+        from kschedx.fixes.edits.devices import CheckAttribute, CheckAttributeInClass
+
         place = failed.selector, failed.missing
         if failed.device_class:
             yield (CheckAttributeInClass(failed.device_class, *place),)

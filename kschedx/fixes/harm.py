@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, TypeGuard
 
+from kschedx.api.deferred import ByClass, entry_for
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import PodDisruptionBudget
@@ -33,9 +34,13 @@ from kschedx.ecosystem.node_kinds import GPU_MODEL_LABELS, MACHINE_LABELS, POOL_
 from kschedx.ecosystem.taints import CONTROL_PLANE, GPU, LEAVING, is_startup_taint, purpose_of
 from kschedx.fixes.edits.claims import MovePodsWithoutClaims, RecreateClaim, is_own_claim, is_unused
 from kschedx.fixes.edits.deletions import DeletePods, EndDeletion
-from kschedx.fixes.edits.devices import DeleteDeviceClaim, RequestFewerDevices, TolerateDeviceTaint
 from kschedx.fixes.edits.edit import Edit, PodEdit
 from kschedx.fixes.edits.nodes import LabelNode, RemoveTaint
+from kschedx.fixes.edits.optional import (
+    DELETE_DEVICE_CLAIM,
+    REQUEST_FEWER_DEVICES,
+    TOLERATE_DEVICE_TAINT,
+)
 from kschedx.fixes.edits.placement import (
     AddToleration,
     DropNodeAffinity,
@@ -54,6 +59,11 @@ if TYPE_CHECKING:
     from kschedx.cluster.readiness import WorkloadReadiness
     from kschedx.engine.attempt import Candidate
     from kschedx.engine.batch import Batch
+    from kschedx.fixes.edits.devices import (
+        DeleteDeviceClaim,
+        RequestFewerDevices,
+        TolerateDeviceTaint,
+    )
 
 _PLATFORM_LABELS: Final = (
     "kubernetes.io/arch",
@@ -85,8 +95,8 @@ def harm(
 
     The `forced` ones are unavoidable, and only count if an operator refuses them.
     """
-    judged = (edit for edit in edits if edit not in forced and type(edit) in _RULES)
-    reasons = (reason for edit in judged for reason in _RULES[type(edit)](edit, pod, cluster))
+    judged = ((edit, entry_for(type(edit), _RULES)) for edit in edits if edit not in forced)
+    reasons = (reason for edit, rule in judged if rule for reason in rule(edit, pod, cluster))
     cuts = {edit.resource: edit.after for edit in edits if isinstance(edit, LowerRequest)}
     return _join((refusal_of_memory(cuts, pod, cluster) if cuts else "", *reasons))
 
@@ -392,7 +402,7 @@ def _deletion_harm(edit: DeletePods, pod: Pod, cluster: ClusterView) -> Iterator
         return
     pods = [view.pod for key in edit.pods if (view := cluster.find(key)) is not None]
     budgets = cluster.snapshot.all(PodDisruptionBudget)
-    for key in sorted(BudgetIndex(budgets, pods).pods):
+    for key in sorted(BudgetIndex(budgets).covered(pods)):
         if not budgets[key].status.disruptions_allowed:
             yield f"PodDisruptionBudget {key} does not allow it now"
     if clause := group_clause(edit.pods, cluster.snapshot):
@@ -465,7 +475,7 @@ def _lower_request_harm(edit: Edit, *_: object) -> Iterator[str]:
         yield "it would get less than half of what it asks for"
 
 
-_RULES: Final[Mapping[type[Edit], Callable[[Any, Pod, ClusterView], Iterator[str]]]] = {
+_RULES: Final[ByClass[Callable[[Any, Pod, ClusterView], Iterator[str]]]] = {
     AddToleration: _taint_harm,
     RemoveTaint: _taint_harm,
     DropNodeSelector: _platform_label_harm,
@@ -482,7 +492,7 @@ _RULES: Final[Mapping[type[Edit], Callable[[Any, Pod, ClusterView], Iterator[str
     LowerPodRequest: _lower_request_harm,
     DropPodAffinity: _pod_affinity_harm,
     LowerOverhead: _overhead_harm,
-    TolerateDeviceTaint: _device_taint_harm,
-    DeleteDeviceClaim: _device_claim_harm,
-    RequestFewerDevices: _fewer_devices_harm,
+    TOLERATE_DEVICE_TAINT: _device_taint_harm,
+    DELETE_DEVICE_CLAIM: _device_claim_harm,
+    REQUEST_FEWER_DEVICES: _fewer_devices_harm,
 }

@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from kschedx.api.json_patch import apply_patch, as_document, patched
-from kschedx.api.kueue import QUEUE_LABEL
 from kschedx.api.meta import Object
+from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, replace
 from kschedx.api.workloads.statefulset import StatefulSet

@@ -75,7 +75,7 @@ class Movable(Record, dict=True):
 
     @cached_property
     def _budget_index(self) -> BudgetIndex:
-        return BudgetIndex(self.cluster.snapshot.all(PodDisruptionBudget), ())
+        return BudgetIndex(self.cluster.snapshot.all(PodDisruptionBudget))
 
     def budgets_of(self, view: PodView) -> list[PodDisruptionBudget]:
         budgets = self.cluster.snapshot.all(PodDisruptionBudget)

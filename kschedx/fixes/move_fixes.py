@@ -12,7 +12,7 @@ from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import FilterResult
-from kschedx.engine.causes.devices import NoDevices
+from kschedx.engine.causes.optional import NO_DEVICES
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.fixes.candidates import suspects
 from kschedx.fixes.edits.added_nodes import AddNode
@@ -70,7 +70,8 @@ class MoveProblem(Record):
         for group in self.attempt.grouped.alike if self.attempt.prefilter is None else ():
             causes = group.example.causes
             by_pods = (
-                cause.outcome is FilterResult.UNSCHEDULABLE or isinstance(cause, NoDevices)
+                cause.outcome is FilterResult.UNSCHEDULABLE
+                or isinstance(cause, NO_DEVICES.if_loaded)
                 for cause in causes
             )
             if causes and all(by_pods):

@@ -4,10 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
-from kschedx.api.devices import ResourceClaim, ResourceSlice
 from kschedx.api.label_syntax import is_label
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node, Taint
+from kschedx.api.optional import RESOURCE_CLAIM, RESOURCE_SLICE
 from kschedx.api.pod import Pod, Toleration
 from kschedx.api.quantity import CPU, MEMORY
 from kschedx.api.record import replace
@@ -92,7 +92,10 @@ def _claims_one_device(pod: Pod, cluster: ClusterView) -> bool:
     keys = (
         f"{pod.namespace}/{device_claim_name(pod, claim)}" for claim in pod.spec.resource_claims
     )
-    claims = (*made, *filter(None, (cluster.snapshot.get(ResourceClaim, key) for key in keys)))
+    claims = (
+        *made,
+        *filter(None, (cluster.snapshot.get(RESOURCE_CLAIM.if_loaded, key) for key in keys)),
+    )
     return any(_SERIAL_NUMBER.search(repr(claim.spec)) for claim in claims)
 
 
@@ -184,7 +187,7 @@ def _devices_by_node(cluster: ClusterView) -> Mapping[str, list[str]]:
     that nodes with the same hardware compare equal.
     """
     by_node: dict[str, list[str]] = defaultdict(list)
-    for item in cluster.snapshot.all(ResourceSlice).values():
+    for item in cluster.snapshot.all(RESOURCE_SLICE.if_loaded).values():
         for device in item.spec.devices if item.spec.node_name else ():
             sizes = sorted((name, str(each.value)) for name, each in device.capacity.items())
             by_node[item.spec.node_name or ""].append(f"{item.spec.driver} {sizes}")

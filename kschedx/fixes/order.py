@@ -16,13 +16,13 @@ from kschedx.ecosystem.taints import CONTROL_PLANE, TEMPORARY, is_startup_taint
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause
 from kschedx.engine.causes.claims import VolumeOutOfReach
-from kschedx.engine.causes.devices import TooFewDevices
 from kschedx.engine.causes.neighbours import (
     NoPodToBeNear,
     PodToBeApartFrom,
     RepelledByPod,
     SkewTooLarge,
 )
+from kschedx.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.engine.causes.placement import NodeAffinityMismatch, NodeCordoned, UntoleratedTaint
 from kschedx.engine.causes.room import (
     ClaimInUse,
@@ -57,7 +57,7 @@ ROLLBACK_PLACE: Final = 2
 
 The short answer shows three.
 """
-_ROOM: Final = (InsufficientResource, TooManyPods, VolumeLimitReached, TooFewDevices)
+_ROOM: Final = (InsufficientResource, TooManyPods, VolumeLimitReached)
 _RULES: Final = (UntoleratedTaint, NodeAffinityMismatch)
 _PINS: Final = (NodeAffinityMismatch, VolumeOutOfReach, NoPodToBeNear)
 _CONFLICTS: Final = (
@@ -206,14 +206,14 @@ class Order(Record):
     def of(cls, attempt: Attempt, cluster: ClusterView) -> Self:
         allowed = full = for_workers = False
         closed = closed_control_plane(attempt.pod.pod, cluster)
-        by_node = attempt.grouped.causes
+        by_node, by_pods = attempt.grouped.causes, (*_ROOM, TOO_FEW_DEVICES.if_loaded, *_CONFLICTS)
         for name in sorted(by_node, key=closed.__contains__):
             if name in closed and for_workers:
                 break
             causes = [c for c in by_node[name] if c.outcome > NOT_CHECKED and not _passes(c)]
-            if all(isinstance(cause, (*_ROOM, *_CONFLICTS, *_RULES)) for cause in causes):
+            if all(isinstance(cause, (*by_pods, *_RULES)) for cause in causes):
                 for_workers = for_workers or name not in closed
-            if all(isinstance(c, (*_ROOM, *_CONFLICTS)) and not _is_absent(c) for c in causes):
+            if all(isinstance(c, by_pods) and not _is_absent(c) for c in causes):
                 allowed = True
                 if name in closed:
                     closed = set()
@@ -300,7 +300,7 @@ def _passes(cause: Cause) -> bool:
 
 def _is_absent(cause: Cause) -> bool:
     """Return whether the node has none of the hardware that the pod asks for."""
-    if isinstance(cause, TooFewDevices):
+    if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
         return any(not each.matching_count for each in cause.lacking)
     return isinstance(cause, InsufficientResource) and not cause.allocatable
 
@@ -310,6 +310,6 @@ def _is_used_up(cause: Cause, node: NodeView) -> bool:
     if isinstance(cause, InsufficientResource):
         taken = sum(pod.requests.get(cause.resource, 0) for pod in node.daemon_pods)
         return cause.requested <= cause.allocatable - taken
-    if isinstance(cause, TooFewDevices):
+    if isinstance(cause, TOO_FEW_DEVICES.if_loaded):
         return all(each.matching_count >= (each.count or 1) for each in cause.lacking)
     return isinstance(cause, _ROOM)

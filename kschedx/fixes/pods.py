@@ -163,7 +163,7 @@ class _PodProblem(FixProblem[Trial]):
     def _may_preempt(self) -> bool:
         """Whether the pod outranks a running pod, and does not preempt yet."""
         preemption, priority = self.attempt.preemption, self.attempt.pod.priority
-        outranks = any(node.lowest_priority < priority for node in self.cluster.nodes.values())
+        outranks = any(lowest < priority for lowest in self.cluster.by_lowest_priority)
         return outranks and not (preemption is not None and preemption.nominated)
 
     def trials(self) -> Iterator[Trial]:
@@ -350,7 +350,7 @@ class _PodProblem(FixProblem[Trial]):
         preempts = raised or (self._may_preempt and all(isinstance(e, _OPENS_NODE) for e in edits))
         view = cluster.view(pod)
         attempt = (
-            self.scheduler.attempt(view, cluster, every_rule=False)
+            self.scheduler.place(view, cluster, dry_runs=True)
             if preempts
             else quick_attempt(view, cluster, self.scheduler)
         )

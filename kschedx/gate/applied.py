@@ -277,7 +277,7 @@ def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:
     """
     cluster, new_objects = delivery.cluster, with_defaults(delivery.manifests.objects, server)
     base = delivery.applier.base or Snapshot()
-    unread = {kind.name for kind in kinds.ALL if not cluster.read(kind.type)}
+    unread = {kind.name for kind in kinds.ALL if not cluster.read(kind.type_if_loaded)}
     snapshot = replace(cluster, unread=cluster.unread | unread)
     for kind, items in new_objects.objects.items():
         if kind not in _CREATED_IN_SIMULATION:

@@ -4,8 +4,9 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final
 
 from kschedx.api import kueue as api
-from kschedx.api.kueue import QUEUE_LABEL, LocalQueue, PodSet
+from kschedx.api.kueue import LocalQueue, PodSet
 from kschedx.api.meta import Object, ObjectMeta
+from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.pod import Toleration
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.workloads.workload import is_suspended
@@ -29,8 +30,8 @@ from kschedx.gate.suspects import of_diagnosis
 from kschedx.gate.targets import NEW, CheckTarget
 from kschedx.kueue.results import KueueGap
 from kschedx.scenarios.pending_pod import pending_summary
-from kschedx.snapshot.config_maps import kueue_settings
 from kschedx.snapshot.files.convert import WrongTypeError, convert
+from kschedx.snapshot.kueue_settings import kueue_settings
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 
 _TIMING: Final = (

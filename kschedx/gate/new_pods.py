@@ -37,7 +37,7 @@ from kschedx.scenarios.pending_pod import with_autoscaler
 from kschedx.simulate.controllers.kinds import controller_of
 from kschedx.simulate.kubelet import admission_failure
 from kschedx.simulate.live_pod import LivePod
-from kschedx.snapshot.kinds import BY_TYPE
+from kschedx.snapshot.kinds import BY_NAME
 from kschedx.snapshot.snapshot import key_of
 
 
@@ -281,7 +281,7 @@ class NewPods(Record, dict=True):
         scheduler = self.applied.control_plane.scheduler_for(first.pod)
         cluster, workload = world.cluster, target.workload
         # Without the object, a new workload of a custom kind would be taken for an operator.
-        if workload is not None and (kind := BY_TYPE.get(type(workload))) and kind.custom:
+        if workload is not None and (kind := BY_NAME.get(workload.kind_name)) and kind.custom:
             is_new = self.applied.before.get(type(workload), key_of(workload)) is None
             cluster = cluster.with_objects([workload]) if is_new else cluster
         diagnosed = DiagnosedPod.of(first.view, cluster, scheduler)

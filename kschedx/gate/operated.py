@@ -12,8 +12,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import count, islice
 from typing import Any, Final
 
-from kschedx.api.kueue import QUEUE_LABEL
 from kschedx.api.meta import ObjectMeta, OwnerReference
+from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.record import replace
 from kschedx.api.workloads.named_pod import NamedPod

@@ -6,7 +6,7 @@ from kschedx.fixes.edits.edit import Edits, PodEdit
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.gate.applied import Applied
 from kschedx.simulate.experiment import Experiment
-from kschedx.snapshot.kinds import BY_TYPE
+from kschedx.snapshot.kinds import BY_NAME
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 
@@ -38,7 +38,7 @@ class AppliedOutcomes(Outcomes):
         pods = (live.pod for live in store.pods_of_workload(experiment.owner))
         family = (store.workloads[owner] for owner in store.with_replica_sets(experiment.owner))
         objects = {kind: dict(items) for kind, items in snapshot.objects.items()}
-        for item in (*pods, *(each for each in family if type(each) in BY_TYPE)):
+        for item in (*pods, *(each for each in family if each.kind_name in BY_NAME)):
             objects[type(item)].pop(key := key_of(item), None)
             if (first := self._first.snapshot.get(type(item), key)) is not None:
                 objects[type(item)][key] = first

@@ -16,8 +16,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.engine.scheduler import Ability
 from kschedx.explain.gangs import GroupExplanation, explain_group
 from kschedx.gate.applied import Applied
-from kschedx.snapshot.files.manifests import Manifests
-from kschedx.snapshot.snapshot import Snapshot, key_of
+from kschedx.snapshot.snapshot import key_of
 
 
 class JobOutcome(Record):
@@ -29,17 +28,8 @@ class JobOutcome(Record):
     unknown_reason: str = ""
 
 
-def new_jobs(manifests: Manifests, cluster: Snapshot) -> Sequence[VolcanoJob]:
-    """Return the Volcano jobs of the manifests that the cluster does not have yet."""
-    jobs = manifests.objects.all(VolcanoJob)
-    return [job for key, job in jobs.items() if cluster.get(VolcanoJob, key) is None]
-
-
-def schedule_new_jobs(applied: Applied) -> list[JobOutcome]:
+def schedule_new_jobs(jobs: Sequence[VolcanoJob], applied: Applied) -> list[JobOutcome]:
     """Simulate one Volcano scheduling cycle for all new jobs, and return each job's outcome."""
-    jobs = new_jobs(applied.delivery.manifests, applied.before)
-    if not jobs:
-        return []
     cluster, server = applied.world.cluster, applied.control_plane.server
     objects: list[Object] = []
     for job in jobs:

@@ -11,7 +11,6 @@ from typing import Final
 from kschedx.api import selectors
 from kschedx.api.core import Namespace
 from kschedx.api.kueue import (
-    GATED_BY,
     NOT_STOPPED,
     AdmissionCheck,
     ClusterQueue,
@@ -22,6 +21,7 @@ from kschedx.api.kueue import (
     LocalQueue,
     ResourceFlavor,
 )
+from kschedx.api.optional import GATED_BY
 from kschedx.kueue.cycle import settle
 from kschedx.kueue.queues import Applicant, CohortTree, QueueState
 from kschedx.kueue.quota import QuotaNode

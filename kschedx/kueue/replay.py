@@ -10,8 +10,6 @@ from typing import Final
 
 from kschedx.api.core import Namespace
 from kschedx.api.kueue import (
-    ELASTIC,
-    READ_AS,
     AdmissionCheck,
     ClusterQueue,
     Cohort,
@@ -21,6 +19,7 @@ from kschedx.api.kueue import (
     ResourceFlavor,
     TopologyRequest,
 )
+from kschedx.api.optional import ELASTIC, READ_AS
 from kschedx.api.policy import LimitRange
 from kschedx.api.scheduling import RuntimeClass
 from kschedx.api.work import Units, charge
@@ -42,7 +41,7 @@ from kschedx.kueue.results import (
     Usage,
     WorkloadVerdict,
 )
-from kschedx.snapshot.config_maps import kueue_settings
+from kschedx.snapshot.kueue_settings import kueue_settings
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_SHARE: Final = 2**63 - 1

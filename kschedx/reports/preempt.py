@@ -19,7 +19,7 @@ from kschedx.cluster.references import ObjectName, PodReference
 from kschedx.cluster.rows import Row, in_label_order
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import FilterResult
-from kschedx.engine.causes.devices import NoDevices
+from kschedx.engine.causes.room import NO_DEVICES_CODE
 from kschedx.engine.traces import NodeTrace
 from kschedx.explain.kueue.explanation import AdmissionExplanation, QuotaHolder
 from kschedx.explain.rejections.blockers import ReportedCause, causes_of, unchecked_causes
@@ -509,7 +509,7 @@ def _group_by_causes(traces: Iterable[NodeTrace]) -> tuple[RejectedNodes, ...]:
     for trace in traces:
         causes = causes_of(trace.verdicts)
         # Different problems with devices stay apart.
-        key = tuple((c.code, c.subject, c.code == NoDevices.code and c.message) for c in causes)
+        key = tuple((c.code, c.subject, c.code == NO_DEVICES_CODE and c.message) for c in causes)
         groups.setdefault(key, ([], causes))[0].append(trace.node)
     rejected = [RejectedNodes(tuple(nodes), causes) for nodes, causes in groups.values()]
     return tuple(sorted(rejected, key=lambda group: (-len(group.nodes), group.nodes)))

@@ -165,6 +165,4 @@ class MoreRoom(Record, dict=True):
         """Return whether one more such node in this cluster would take the pod."""
         name = f"{edit.name}-next"
         cluster = cluster.with_objects(edit.objects([name], self.cluster))
-        return (
-            name in self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False).feasible
-        )
+        return name in self.scheduler.place(pod, cluster).feasible

@@ -21,8 +21,8 @@ def evidence_of(world: World, live: LivePod) -> Evidence:
         del workloads[live.owner]  # the pod was not made from a template that the simulation wrote
     # Diagnoses look up the workloads, including the ReplicaSets that the simulation has created.
     cluster = cluster.with_snapshot(cluster.snapshot.with_objects(workloads.values()))
-    schedulers = (world.scheduler, *world.batch_schedulers)
-    scheduler = next((each for each in schedulers if each.serves(live.view)), world.scheduler)
+    others = {} if world.scheduler.serves(live.view) else world.batch_schedulers
+    scheduler = others.get(live.pod.spec.scheduler_name, world.scheduler)
     return plain_evidence(scheduler, live.view.pod, cluster)
 
 

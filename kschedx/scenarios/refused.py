@@ -58,7 +58,7 @@ from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.kinds import BY_TYPE
+from kschedx.snapshot.kinds import BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_EDITS: Final = 8
@@ -96,7 +96,7 @@ class RefusalProblem(FixProblem[_Trial]):
         """
         self._item, self._plane, self._cluster = item, plane, plane.initial_state(snapshot).cluster
         self._written = (
-            self._cluster.with_objects([item]) if type(item) in BY_TYPE else self._cluster
+            self._cluster.with_objects([item]) if item.kind_name in BY_NAME else self._cluster
         )
         pod = pod_from_template(item.template, item, item.name, {}, "")
         self._pod = replace(pod, metadata=replace(pod.metadata, uid=item.metadata.uid))

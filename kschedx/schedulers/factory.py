@@ -4,9 +4,9 @@ from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
 from kschedx.api.errors import UsageError
+from kschedx.api.optional import VOLCANO
 from kschedx.api.record import Record, replace
 from kschedx.api.release import DEFAULT, Release, parse_release
-from kschedx.api.volcano import VOLCANO
 from kschedx.engine.scheduler import Scheduler
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration
@@ -106,6 +106,9 @@ class _OtherSchedulers(Mapping[str, Scheduler]):
             engine, request = self._engines[name]
             self._made[name] = engine.make(self._release, request)
         return self._made[name]
+
+    def __contains__(self, name: object) -> bool:
+        return name in self._engines
 
     def __iter__(self) -> Iterator[str]:
         return iter(self._engines)

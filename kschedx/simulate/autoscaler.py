@@ -98,7 +98,7 @@ def unknown_scale_up(world: World, pod: PodView, model: _Model | None = None) ->
     scheduler = world.scheduler
     if world.autoscaling is None or scheduler.hold_verdict(pod, world.cluster) is not None:
         return None
-    attempt = scheduler.attempt(pod, world.cluster, every_rule=False, dry_runs=False)
+    attempt = scheduler.place(pod, world.cluster)
     if attempt.winners or attempt.prefilter is not None or attempt.error:
         return None
     answer = scale_up(world, pod.pod, model)

@@ -145,10 +145,13 @@ def _with_all_at_risk(outcome: Outcome, pods: Sequence[PodView], before: Initial
     """Add the workloads and budgets that `pods` may hit in orders that were not simulated."""
     harm = outcome.harm
     exposed = list(islice(_exposed(pods, before), _MAX_PODS_AT_RISK))
+    unbounded = replace(outcome, harm_range=replace(harm, may_hit_any=True))
+    if len(exposed) == _MAX_PODS_AT_RISK:
+        return unbounded
     known = {each.workload for each in harm.losses}
     more = [each for each in by_workload(exposed, before).values() if each.workload not in known]
-    if len(exposed) == _MAX_PODS_AT_RISK or len(more) > _MAX_WORKLOADS_AT_RISK:
-        return replace(outcome, harm_range=replace(harm, may_hit_any=True))
+    if len(more) > _MAX_WORKLOADS_AT_RISK:
+        return unbounded
     workloads = {*outcome.evicted_instead, *(each.workload for each in more)}
     keys = (key for each in more for key in each.pods)
     budgets = {*harm.budgets_at_risk, *_breakable(keys, before)}.difference(harm.broken_budgets)

@@ -95,8 +95,8 @@ class ControlPlane:
     @cached_property
     def without_ties(self) -> Self:
         """A faster copy for simulations that always take the first of several equal choices."""
-        other = self.with_separate_caches()
-        other.decisions.with_ties = False
+        other = copy.copy(self)
+        other.decisions = self.decisions.without_ties()
         return other
 
     def scheduler_for(self, pod: Pod) -> Scheduler:

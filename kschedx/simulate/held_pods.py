@@ -1,8 +1,8 @@
 """Pods that the scheduler does not try, and whether a simulation knows their fate."""
 
-from kschedx.api.devices import ResourceClaimTemplate
+from kschedx.api.optional import RESOURCE_CLAIM_TEMPLATE
 from kschedx.engine.causes.cause import SnapshotLacks
-from kschedx.engine.causes.devices import DeviceClaimPending
+from kschedx.engine.causes.optional import DEVICE_CLAIM_PENDING
 from kschedx.engine.traces import Verdict
 from kschedx.simulate.live_pod import LivePod
 from kschedx.snapshot.snapshot import Snapshot
@@ -15,7 +15,7 @@ def why_held_is_unknown(live: LivePod, held: Verdict, snapshot: Snapshot) -> str
     if the pod is known to stay held back.
     """
     cause, namespace = held.causes[0], live.pod.namespace
-    read = snapshot.read(ResourceClaimTemplate, namespace)
-    if isinstance(cause, DeviceClaimPending) and not read:
+    read = snapshot.read(RESOURCE_CLAIM_TEMPLATE.if_loaded, namespace)
+    if isinstance(cause, DEVICE_CLAIM_PENDING.if_loaded) and not read:
         return SnapshotLacks("ResourceClaimTemplate", namespace=namespace).sentence()
     return "" if held.plugin else cause.sentence()

@@ -2,18 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import cache
-from typing import Final
+from typing import Any, Final
 
+from kschedx.api.caching import LazyDict
+from kschedx.api.event import Event
+from kschedx.api.lease import Lease
 from kschedx.api.meta import Object
 from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, cached_property, replace
+from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.storage import PersistentVolume
-from kschedx.cluster.attachments import ATTACHMENT_KINDS, Attached, find_attachments
+from kschedx.api.workloads.workload import Workload
+from kschedx.cluster.attachments import ATTACHMENT_KINDS, Attached, find_attachments, holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.clock import Calendar, timestamps_of
@@ -30,7 +34,7 @@ from kschedx.simulate.snapshot_pods import SnapshotPods
 from kschedx.simulate.store import ObjectStore
 from kschedx.simulate.unready_pods import UnreadyPods
 from kschedx.simulate.webhook_endpoints import ServedWebhook, served_webhooks
-from kschedx.snapshot.kinds import WORKLOADS
+from kschedx.snapshot.kinds import OPERATED, WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot
 
 SIMULATED_UID_PREFIX: Final = "simulated-"
@@ -51,6 +55,8 @@ class InitialState(Record, dict=True):
     """
     last_serial: int
     """The highest number in the uids that an earlier simulation invented for pods, or 0."""
+    shared: dict[Hashable, Any] = field(default_factory=dict)
+    """A cache of facts about unchanged pods, which the states from `updated_to` share."""
 
     def has_on_node(self, live: LivePod) -> bool:
         """Return whether this very pod had a node at the start."""
@@ -81,9 +87,10 @@ class InitialState(Record, dict=True):
     def evicted_by_taints(self) -> tuple[LivePod, ...]:
         """The pods that do not tolerate a NoExecute taint of their node, or only for a while."""
         found = []
-        for node in self.cluster.nodes.values():
+        for node, names in self.cluster.alike():
             taints = [taint for taint in node.node.spec.taints if taint.effect == NO_EXECUTE]
-            for view in node.pods if taints else ():
+            pods = (view for name in names for view in self.cluster.nodes[name].pods)
+            for view in pods if taints else ():
                 lasting = [t for t in view.pod.spec.tolerations if t.toleration_seconds is None]
                 if not view.terminating and untolerated_taints(taints, lasting):
                     found.append(view.key)
@@ -106,7 +113,13 @@ class InitialState(Record, dict=True):
 
     @cached_property
     def budgets(self) -> BudgetIndex:
-        return BudgetIndex(self.snapshot.all(PodDisruptionBudget), self.snapshot.all(Pod).values())
+        return BudgetIndex(self.snapshot.all(PodDisruptionBudget))
+
+    @cached_property
+    def _covered(self) -> LazyDict[str, Mapping[str, Sequence[str]]]:
+        """The keys of the pods of each budget, by namespace."""
+        budgets, snapshot = self.budgets, self.snapshot
+        return LazyDict(lambda name: budgets.covered(snapshot.in_namespace(Pod, name).values()))
 
     @cached_property
     def webhooks(self) -> tuple[ServedWebhook, ...]:
@@ -115,8 +128,11 @@ class InitialState(Record, dict=True):
         served = served_webhooks(self.snapshot.as_read or self.snapshot) if required else ()
         return tuple(each for each in served if each.webhook in required)
 
+    def covered_keys(self, budget: str) -> Sequence[str]:
+        return self._covered[budget.partition("/")[0]].get(budget, ())
+
     def covered_pods(self, budget: str) -> list[LivePod]:
-        return self.store.pods.with_keys(self.budgets.pods.get(budget, ()))
+        return self.store.pods.with_keys(self.covered_keys(budget))
 
     @classmethod
     def of(cls, cluster: ClusterView) -> InitialState:
@@ -134,18 +150,18 @@ class InitialState(Record, dict=True):
         """
         before = self.snapshot
         keys = before.changed_keys(Pod, snapshot)
-        cluster = self.cluster.updated_to(snapshot, keys)
+        cluster = self.cluster.updated_to(snapshot)
         changed = {key: pod for key in keys if (pod := snapshot.get(Pod, key)) is not None}
         nodes = before.changed_keys(Node, snapshot)
         dead = _dead_nodes({*self.dead_nodes, *nodes, *_hosts(changed)}, cluster)
-        times = timestamps_of(filter(None, map(before.all(Pod).get, keys)))
-        same_time = before.taken_at == snapshot.taken_at and times == timestamps_of(
-            changed.values()
-        )
+        # The clock does not go back if a fix deletes the newest pod.
+        times = () if snapshot.taken_at else timestamps_of(changed.values())
+        is_later = any((self.calendar.seconds(time) or 0) > 0 for time in times)
         if (
             dead != self.dead_nodes
             or labelled_owners(before) != labelled_owners(snapshot)
-            or not (same_time or Calendar.of(snapshot) == self.calendar)
+            or before.taken_at != snapshot.taken_at
+            or is_later
         ):
             return InitialState.of(cluster)  # the LivePods of unchanged pods may differ too
         table, source = self.store.pods.copy(), SnapshotPods(cluster, self.calendar, dead)
@@ -154,11 +170,36 @@ class InitialState(Record, dict=True):
                 table.put(source.live[key])
             else:
                 table.remove(key)
-        store = _store_of(table, snapshot)
+        touched = [*changed.values(), *filter(None, map(before.all(Pod).get, keys))]
+        store = self._updated_store(table, snapshot, touched) or _store_of(table, snapshot)
         serial = max(self.last_serial, _last_serial(changed.values()))
         new = replace(self, snapshot=snapshot, cluster=cluster, store=store, last_serial=serial)
-        self._share_indexes(new, [*changed.values(), *filter(None, map(before.all(Pod).get, keys))])
+        self._share_indexes(new, touched)
         return new
+
+    def _updated_store(
+        self, table: PodTable, snapshot: Snapshot, touched: Sequence[Pod]
+    ) -> ObjectStore | None:
+        """Return the store with the changed workloads; None if any is new, gone or another's."""
+        before, store = self.snapshot, self.store.copy()
+        store.pods = table
+        namespaces = {pod.namespace for pod in touched}
+        for kind in (*WORKLOADS, *(each.type for each in OPERATED)):
+            for key in before.changed_keys(kind, snapshot):
+                old, new = before.get(kind, key), snapshot.get(kind, key)
+                if old is None or new is None or _links(old) != _links(new):
+                    return None
+                if isinstance(new, Workload) and store.workloads.get(Owner.of(new)) is old:
+                    store.put_workload(new)
+                namespaces.add(new.namespace)
+        for namespace in sorted(namespaces):
+            was = named_pods(before, before.in_namespace(Pod, namespace).values())
+            now = named_pods(snapshot, snapshot.in_namespace(Pod, namespace).values())
+            if list(map(_links, was)) != list(map(_links, now)):
+                return None
+            for named in now:
+                store.put_workload(named)
+        return store
 
     def _share_indexes(self, new: InitialState, changed: Sequence[Pod]) -> None:
         """Give `new` the indexes that neither its `changed` pods nor its other objects affect."""
@@ -166,11 +207,22 @@ class InitialState(Record, dict=True):
         def has_same(*kinds: type[Object]) -> bool:
             return not any(self.snapshot.changed_keys(kind, new.snapshot) for kind in kinds)
 
-        if has_same(PodDisruptionBudget) and not any(map(self.budgets.of, changed)):
+        if has_same(PodDisruptionBudget):
             new.__dict__["budgets"] = self.budgets
-        has_claims = any(claim_name(pod, volume) for pod in changed for volume in pod.spec.volumes)
+            if not any(map(self.budgets.of, changed)):
+                new.__dict__["_covered"] = self._covered
+        users = (pod for pod in changed if holds_volumes(pod))
+        has_claims = any(claim_name(pod, volume) for pod in users for volume in pod.spec.volumes)
         if has_same(*ATTACHMENT_KINDS) and not has_claims:
             new.__dict__["attached"] = self.attached
+        if has_same(Event, Lease):
+            new.cluster.calendar = self.cluster.calendar
+
+
+def _links(item: Object) -> object:
+    """Return what decides an object's place among the owners of pods."""
+    members = item.members if isinstance(item, Workload) else ()
+    return item.name, item.metadata.owner_references, item.metadata.labels, members
 
 
 def _store_of(table: PodTable, snapshot: Snapshot) -> ObjectStore:

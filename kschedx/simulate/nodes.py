@@ -34,8 +34,8 @@ def _write(world: World, node: Node) -> None:
 def _notify_node_changed(world: World, event: NodeEvent) -> None:
     world.last_change = world.pods_changed_at = world.now
     world.queue.move(event, world.now)
-    for owner, item in world.store.workloads.items():
-        if item.one_per_node:
+    for owner in world.store.daemon_sets:
+        if owner in world.store.workloads:
             world.dirty[owner] = None
 
 

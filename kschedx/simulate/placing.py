@@ -25,17 +25,15 @@ def quick_attempt(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> A
     """
     if len(cluster.nodes) >= _SAMPLED_FROM_NODES and not scheduler.reads_beyond_node(pod, cluster):
         sample = list(islice(_open_with_room(pod, cluster), _SAMPLE))
-        attempt = scheduler.attempt(
-            pod, cluster.with_only(sample), every_rule=False, dry_runs=False
-        )
+        attempt = scheduler.place(pod, cluster.with_only(sample))
         if attempt.winners or len(sample) < _SAMPLE:
             return attempt
-    return scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False)
+    return scheduler.place(pod, cluster)
 
 
 def _open_with_room(pod: PodView, cluster: ClusterView) -> Iterator[NodeView]:
-    names = Home(pod.pod, cluster).open_nodes
-    return (n for name, n in cluster.nodes.items() if name in names and n.has_room_for(pod))
+    names = cluster.in_order(Home(pod.pod, cluster).open_nodes)
+    return (node for node in map(cluster.nodes.__getitem__, names) if node.has_room_for(pod))
 
 
 def any_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
@@ -64,7 +62,7 @@ def best_node(pod: PodView, cluster: ClusterView, scheduler: Scheduler) -> str:
         and scheduler.hold_verdict(pod, cluster) is None
     )
     if can_skip and (rules := scheduler.rules_if_tried(pod, cluster)):
-        fitting = filter(rules.fits, (n for n in cluster.nodes.values() if n.has_room_for(pod)))
+        fitting = filter(rules.fits, cluster.nodes_with_free(pod.requests))
         if (first := next(fitting, None)) is None:
             return ""
         if all(_are_equal_and_empty(first, node) for node in fitting):

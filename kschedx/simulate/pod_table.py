@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import filterfalse
 
 from kschedx.api.caching import LazyDict
+from kschedx.api.overlay import updated
 from kschedx.api.pod import Pod
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.snapshot_pods import SnapshotPods
+from kschedx.snapshot.snapshot import in_namespace
 
 
 class PodTable:
@@ -86,13 +88,18 @@ class PodTable:
     def items(self) -> list[tuple[str, LivePod]]:
         return list(zip(self, self.values(), strict=True))
 
-    def objects(self) -> dict[str, Pod]:
+    def objects(self) -> Mapping[str, Pod]:
         """Return the Pod objects by key, as a snapshot holds them."""
-        pods = dict(self._base.objects)
-        for key in self._removed:
-            del pods[key]
-        pods.update((key, live.view.pod) for key, live in self._changed.items())
-        return pods
+        changed = {key: live.view.pod for key, live in self._changed.items()}
+        return updated(self._base.objects, changed, sorted(self._removed))
+
+    def as_in_snapshot(self, owner: Owner) -> list[LivePod]:
+        """Return the pods that an owner had before any change."""
+        return [self._base.live[key] for key in self._base.by_owner.get(owner, ())]
+
+    def changed_keys(self) -> set[str]:
+        """Return the keys of the pods that are not as the snapshot has them."""
+        return self._changed.keys() | self._removed
 
     def owners(self) -> list[Owner]:
         owners = filter(None, dict.fromkeys([*self._base.by_owner, *self._owned]))
@@ -103,7 +110,8 @@ class PodTable:
         return self._base.by_owner.get(owner, ()) if keys is None else keys
 
     def in_namespace(self, namespace: str) -> list[LivePod]:
-        kept = filterfalse(self._removed.__contains__, self._base.by_namespace.get(namespace, ()))
+        stored = in_namespace(Pod, self._base.objects, namespace)
+        kept = filterfalse(self._removed.__contains__, stored)
         created = [key for key, place in self._created.items() if place == namespace]
         return self.with_keys([*kept, *created])
 

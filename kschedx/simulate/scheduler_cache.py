@@ -9,11 +9,16 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 class SchedulerCache:
-    """Collects changed nodes until a view is needed, as each new view copies the list of nodes."""
+    """Collects changed nodes until a view is needed, as each new view updates its indexes."""
 
     def __init__(self, cluster: ClusterView) -> None:
         self._cluster = cluster
         self._changed: dict[str, NodeView] = {}
+        self.scheduler_names = {pod.pod.spec.scheduler_name for pod in cluster.waiting.values()}
+        """The schedulers for which a pod has waited."""
+
+    def set_view(self, cluster: ClusterView) -> None:
+        self._cluster, self._changed = cluster, {}
 
     def view(self) -> ClusterView:
         if self._changed:
@@ -42,6 +47,7 @@ class SchedulerCache:
         self._cluster = self._cluster.with_snapshot(snapshot)
 
     def put_waiting(self, pod: PodView) -> None:
+        self.scheduler_names.add(pod.pod.spec.scheduler_name)
         self._cluster = self._cluster.with_waiting(pod)
 
     def remove_waiting(self, key: str) -> None:

@@ -5,10 +5,12 @@ helped. Then the controllers act. So when a pod stops, the scheduler sees the fr
 the replacement pod exists.
 """
 
+from __future__ import annotations
+
 from collections.abc import Callable, Container, Iterable
 from fractions import Fraction
 from itertools import pairwise
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.api.record import replace
 from kschedx.api.work import Units, charge
@@ -27,6 +29,10 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Race
 from kschedx.simulate.resizes import doubt_resizes
 from kschedx.simulate.world import World
+
+if TYPE_CHECKING:
+    from kschedx.simulate.sessions import Sessions
+
 
 MAX_EVENTS: Final = 20_000
 """Maximum number of events before a simulation is considered endless."""
@@ -87,11 +93,7 @@ class Simulation:
         self.autoscaler: AutoscalerLoop | None = None
         if world.autoscaling is not None:
             self.autoscaler = AutoscalerLoop(world, world.autoscaling)
-        self.sessions = []
-        if world.batch_schedulers:
-            from kschedx.simulate.sessions import Sessions
-
-            self.sessions = [Sessions(world, scheduler) for scheduler in world.batch_schedulers]
+        self._sessions: dict[str, Sessions] = {}
         self.operators: Callable[[], bool] = lambda: False
         """Lets operators react once all other controllers are idle; returns whether any did."""
 
@@ -233,7 +235,7 @@ class Simulation:
     def _next_event_at(self, *, ignore_idle_limit: bool) -> Seconds | None:
         world = self.world
         times = [world.event_queue.next_at(), world.queue.next_event_at(world.pods_changed_at)]
-        times += [sessions.next_at() for sessions in self.sessions]
+        times += [sessions.next_at() for sessions in self._sessions_in_use()]
         due_times = [time for time in times if time is not None]
         if not due_times:
             return None
@@ -253,13 +255,23 @@ class Simulation:
         is_numbered = item is not None and item.has_ordinals
         return is_numbered and world.happens(Race.HIGHEST_FIRST, one.owner)
 
+    def _sessions_in_use(self) -> Iterable[Sessions]:
+        """Return the sessions of each batch scheduler for which a pod has waited."""
+        world = self.world
+        for name in world.batch_schedulers:
+            if name in world.cache.scheduler_names and name not in self._sessions:
+                from kschedx.simulate.sessions import Sessions
+
+                self._sessions[name] = Sessions(world, world.batch_schedulers[name])
+        return self._sessions.values()
+
     def _advance(self, at: Seconds) -> None:
         world = self.world
         due = world.event_queue.next_at()
         if due is None or due > at:
             world.now = at
             world.queue.advance(at)
-            for sessions in self.sessions:
+            for sessions in self._sessions_in_use():
                 begins = sessions.next_at()
                 if begins is not None and begins <= at:
                     sessions.run()

@@ -45,13 +45,6 @@ class SnapshotPods:
         return keys
 
     @cached_property
-    def by_namespace(self) -> Mapping[str, Sequence[str]]:
-        keys = defaultdict(list)
-        for key, pod in self.objects.items():
-            keys[pod.metadata.namespace].append(key)
-        return keys
-
-    @cached_property
     def by_node(self) -> Mapping[str, Sequence[str]]:
         keys = defaultdict(list)
         for key, pod in self.objects.items():

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import copy
+from collections import Counter
 
 from kschedx.api.meta import kind_name
 from kschedx.api.storage import PersistentVolumeClaim
@@ -20,6 +21,9 @@ class ObjectStore:
     def __init__(self, pods: PodTable) -> None:
         self.pods = pods
         self.workloads: dict[Owner, Workload] = {}
+        self.daemon_sets: tuple[Owner, ...] = ()
+        self.replica_set_counts = Counter[str]()
+        """The number of ReplicaSets in each namespace."""
         self._replica_sets: dict[Owner, tuple[Owner, ...]] = {}
         self._operators: dict[Owner, Owner] = {}
         """The operator's workload that each direct owner of pods counts towards."""
@@ -30,15 +34,19 @@ class ObjectStore:
         other.pods = self.pods.copy()
         other.workloads = dict(self.workloads)
         other._replica_sets = dict(self._replica_sets)
+        other.replica_set_counts = self.replica_set_counts.copy()
         other._operators = dict(self._operators)
         other._top_owner_cache = {}
         return other
 
     def put_workload(self, item: Workload) -> None:
         owner = Owner.of(item)
-        parent = owner_of(item.metadata) if item.holds_one_revision else None
-        if parent is not None and owner not in self.workloads:
-            self._replica_sets[parent] = (*self.replica_sets_of(parent), owner)
+        if item.holds_one_revision and owner not in self.workloads:
+            self.replica_set_counts[owner.namespace] += 1
+            if (parent := owner_of(item.metadata)) is not None:
+                self._replica_sets[parent] = (*self.replica_sets_of(parent), owner)
+        if item.one_per_node and owner not in self.workloads:
+            self.daemon_sets += (owner,)
         self.workloads[owner] = item
         self._top_owner_cache.clear()
         if item.members:

@@ -108,8 +108,8 @@ class World:
         self.decisions = control_plane.decisions
         self.equivalence_key = control_plane.equivalence_key
         self.views = control_plane.views
-        self.batch_schedulers = tuple(dict.fromkeys(control_plane.others.values()))
-        """Schedulers for groups of pods, such as Volcano. They act after all other components."""
+        self.batch_schedulers = control_plane.others
+        """Schedulers for groups of pods, such as Volcano, by name. Each is loaded on first use."""
         self.server = control_plane.server
         """The Kubernetes release of the API server and its controllers."""
         self.autoscaling = control_plane.autoscaling
@@ -217,7 +217,7 @@ class World:
 
     @cluster.setter
     def cluster(self, cluster: ClusterView) -> None:
-        self.cache = SchedulerCache(cluster)
+        self.cache.set_view(cluster)
 
     @property
     def snapshot(self) -> Snapshot:
@@ -348,7 +348,7 @@ class World:
         marked as held.
         """
         held = self.scheduler.hold_verdict(live.view, self.cluster)
-        served = any(other.serves(live.view) for other in self.batch_schedulers)
+        served = live.pod.spec.scheduler_name in self.batch_schedulers
         if held is not None and not served and self.store.workload_of(live) in self.watched:
             unknown = why_held_is_unknown(live, held, self.snapshot)
             if unknown:

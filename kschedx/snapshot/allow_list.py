@@ -5,18 +5,24 @@ to each declared field that holds strings. A string field that is not in TEXTS c
 newly added field cannot leak.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from enum import Enum
 from functools import cache
 from typing import Any, Final, TypeVar
 
 import msgspec.inspect as types
 
-from kschedx.api import kueue
 from kschedx.api.cluster_autoscaler import DAEMON_POD, SCALE_UP_DELAY
 from kschedx.api.credentials import without_credentials
-from kschedx.api.devices import EXTENDED_RESOURCE_CLAIM
 from kschedx.api.meta import StringMap, Struct
+from kschedx.api.optional import (
+    ELASTIC,
+    EXTENDED_RESOURCE_CLAIM,
+    GATED_BY,
+    GROUP_SIZE,
+    MIN_PARALLELISM,
+    READ_AS,
+)
 from kschedx.api.pod import PodCondition
 from kschedx.api.quantity import is_quantity
 from kschedx.api.record import replace
@@ -49,11 +55,7 @@ from kschedx.ecosystem.operators import PAUSE_MARKS, Scalar
 from kschedx.ecosystem.pod_replacement import GUARDS_ANNOTATION
 from kschedx.ecosystem.taints import FARGATE_OPT_OUT
 from kschedx.snapshot import kinds
-from kschedx.snapshot.config_maps import (
-    trim_to_kueue_settings,
-    trim_to_status,
-    trim_to_volcano_settings,
-)
+from kschedx.snapshot.config_maps import trim_to_status
 from kschedx.snapshot.custom_resources import UNREADABLE, CustomResource, Leaf, through_pod_spec
 from kschedx.snapshot.managed_fields import NODE_WRITERS, WRITTEN_AT
 from kschedx.snapshot.other_objects import KIND_NAMES
@@ -402,11 +404,11 @@ ANNOTATIONS: Final[Mapping[str, Text]] = {
     FLUX_APPLY: Text.WORD,
     FLUX_RECONCILE: Text.WORD,
     GUARDS_ANNOTATION: Text.WORDS,
-    kueue.ELASTIC: Text.WORD,
-    kueue.GATED_BY: Text.NAME,
-    kueue.GROUP_SIZE: Text.NUMBER,
-    kueue.MIN_PARALLELISM: Text.NUMBER,
-    kueue.READ_AS: Text.GROUP,
+    ELASTIC: Text.WORD,
+    GATED_BY: Text.NAME,
+    GROUP_SIZE: Text.NUMBER,
+    MIN_PARALLELISM: Text.NUMBER,
+    READ_AS: Text.GROUP,
     RELEASE_NAME: Text.NAME,
     AUTOPILOT_ADJUSTMENT: Text.PRESENCE,
     VPA_UPDATES: Text.VPA_UPDATES,
@@ -476,7 +478,7 @@ class Rewriter:
         if known is None:
             fields = (
                 (field.name, self._change(field.type, f"{cls.__name__}.{field.name}"))
-                for field in fields_of_types()[cls]
+                for field in _fields_of(cls)
             )
             known = tuple((name, change) for name, change in fields if change is not None)
             self._fields[cls] = known
@@ -503,11 +505,26 @@ class Rewriter:
         return None
 
 
+_FIELD_CACHE: Final[dict[Any, tuple[types.Field, ...]]] = {}
+
+
+def _fields_of(cls: Any) -> tuple[types.Field, ...]:
+    if cls not in _FIELD_CACHE:
+        _FIELD_CACHE.update(_with_nested_types([cls]))
+    return _FIELD_CACHE[cls]
+
+
 @cache
 def fields_of_types() -> Mapping[Any, tuple[types.Field, ...]]:
     """Return a mapping from each API type to its fields, with nested types and Kueue's settings."""
+    from kschedx.api import kueue
+
+    return _with_nested_types([kueue.KueueSettings, *(kind.type for kind in kinds.ALL)])
+
+
+def _with_nested_types(classes: Iterable[Any]) -> Mapping[Any, tuple[types.Field, ...]]:
     known: dict[Any, tuple[types.Field, ...]] = {}
-    pending = list(types.multi_type_info([kueue.KueueSettings, *(kind.type for kind in kinds.ALL)]))
+    pending = list(types.multi_type_info(classes))
     while pending:
         match pending.pop():
             case types.StructType(cls=cls, fields=fields) if cls not in known:
@@ -549,11 +566,16 @@ def _allowed_condition(condition: PodCondition) -> PodCondition:
     return condition if condition.type == "PodScheduled" else replace(condition, message="")
 
 
+def _allowed_configuration(data: StringMap) -> StringMap:
+    from kschedx.snapshot.kueue_settings import trim_to_kueue_settings
+    from kschedx.snapshot.volcano_settings import trim_to_volcano_settings
+
+    return trim_to_volcano_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
+
+
 _ALLOWED: Final[Mapping[Text, Change]] = {
     Text.ANNOTATIONS: _allowed_annotations,
-    Text.CONFIGURATION: lambda data: (
-        trim_to_volcano_settings(data) | trim_to_status(data) | trim_to_kueue_settings(data)
-    ),
+    Text.CONFIGURATION: _allowed_configuration,
     Text.MESSAGE: lambda message: "",
     Text.PHRASES: only_phrases,
     Text.POD_CONDITION: _allowed_condition,

@@ -1,10 +1,6 @@
-"""The ConfigMaps that kschedx reads, and their trimming for a snapshot file.
+"""The status ConfigMap of Cluster Autoscaler, and its trimming for a snapshot file."""
 
-They hold the status of Cluster Autoscaler, and the settings of Kueue and of Volcano.
-"""
-
-import json
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator
 from datetime import UTC, datetime
 from functools import lru_cache
 from typing import Any, Final
@@ -17,21 +13,18 @@ from kschedx.api.cluster_autoscaler import (
     AutoscalerStatus,
     NodeGroupStatus,
 )
-from kschedx.api.core import ConfigMap
 from kschedx.api.errors import KschedxError
-from kschedx.api.kueue import ADMISSION_GATES, SETTINGS_MAP, KueueSettings
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import StringMap
 from kschedx.api.node import Node
 from kschedx.api.record import replace
-from kschedx.api.volcano import ACTIONS, PLUGINS
 from kschedx.ecosystem.event_phrases import only_phrases
 from kschedx.ecosystem.quota_figures import quota_figures
 from kschedx.snapshot.files.convert import WrongTypeError, convert
-from kschedx.snapshot.snapshot import Snapshot
 
 
-def _yaml_values(text: str, name: str) -> Iterator[Any]:
+def yaml_values(text: str, name: str) -> Iterator[Any]:
+    """Parse a text of a ConfigMap."""
     # Not at the top: few clusters have these texts, and the parser takes time to load.
     from kschedx.snapshot.files.yaml_values import documents
 
@@ -56,7 +49,7 @@ def read_status(data: StringMap) -> AutoscalerStatus | None:
 @lru_cache(maxsize=8)
 def _parse_status(text: str) -> AutoscalerStatus | None:
     try:
-        values = list(_yaml_values(text, STATUS_MAP))
+        values = list(yaml_values(text, STATUS_MAP))
         value = values[0] if values else None
         if not isinstance(value, dict) or not any(key in value for key in _MARK):
             return None
@@ -129,143 +122,3 @@ def template_in(data: StringMap, group: str) -> Node | None:
     """Return the node of a `template_entry`, which has the name of the node that it is like."""
     text = data.get(f"{_TEMPLATE}{group}")
     return msgspec.json.decode(text, type=Node) if text else None
-
-
-KUEUE_FILE: Final = "controller_manager_config.yaml"
-
-
-def kueue_settings(snapshot: Snapshot) -> KueueSettings | None:
-    """Return Kueue's settings, or None if its ConfigMap is missing or cannot be parsed."""
-    maps = (
-        config_map
-        for config_map in snapshot.all(ConfigMap).values()
-        if config_map.name == SETTINGS_MAP
-    )
-    return next((parse_settings(config_map.data.get(KUEUE_FILE, "")) for config_map in maps), None)
-
-
-@lru_cache(maxsize=8)
-def parse_settings(text: str) -> KueueSettings | None:
-    """Parse Kueue's Configuration of v1beta2 or v1beta1. Return None if it is invalid."""
-    if not text:
-        return None
-    try:
-        value = next(_yaml_values(text, KUEUE_FILE), None)
-        if not isinstance(value, dict):
-            return None
-        settings = convert(value, KueueSettings)
-    except (KschedxError, WrongTypeError):
-        return None
-    ready = settings.wait_for_pods_ready
-    if str(value.get("apiVersion")).endswith("/v1beta1"):  # there, each has a switch that is off
-        if not (value.get("fairSharing") or {}).get("enable"):
-            settings = replace(settings, fair_sharing=None)
-        stated = value.get("waitForPodsReady") or {}
-        enable = stated.get("enable") is not None and ready.enable
-        blocks = enable and (stated.get("blockAdmission") is None or ready.block_admission)
-        ready = replace(ready, enable=enable, block_admission=blocks)
-    gates = settings.feature_gates
-    if gates.get("DisableWaitForPodsReady"):
-        ready = replace(ready, enable=False)
-    changed = {name: on for name, on in gates.items() if ADMISSION_GATES.get(name, on) != on}
-    return replace(settings, wait_for_pods_ready=ready, feature_gates=changed)
-
-
-def encode_settings(settings: KueueSettings) -> StringMap:
-    """Return the data of a ConfigMap that holds these settings."""
-    return {KUEUE_FILE: msgspec.json.encode(settings).decode()}
-
-
-def trim_to_kueue_settings(data: StringMap) -> StringMap:
-    """Reduce a ConfigMap's data to the keys of Kueue's settings that kschedx reads."""
-    settings = parse_settings(data.get(KUEUE_FILE, ""))
-    return {} if settings is None else encode_settings(settings)
-
-
-VOLCANO_FILE: Final = "volcano-scheduler.conf"
-_CUSTOM: Final = "custom-plugin"
-"""Placeholder for the name of a plugin that is not built into Volcano."""
-_SWITCH: Final = "enable"
-"""Prefix of the keys that turn a Volcano plugin's features on or off."""
-
-
-def configured_text(data: Mapping[str, Any]) -> str:
-    """Return the scheduler's configuration file from its ConfigMap's data, or "" if absent."""
-    files = {name: text for name, text in sorted(data.items()) if name.endswith(".conf")}
-    text = files.get(VOLCANO_FILE, next(iter(files.values()), ""))
-    return text if isinstance(text, str) else ""
-
-
-def trim_to_volcano_settings(data: StringMap) -> StringMap:
-    """Reduce the ConfigMap's data to Volcano's actions, plugins, on/off flags and arguments.
-
-    Arguments are dropped for plugins that kschedx does not model, because they may contain
-    addresses and credentials.
-    """
-    try:
-        values = list(_yaml_values(configured_text(data), VOLCANO_FILE))
-    except KschedxError:
-        return {}  # Volcano cannot read it either
-    value = next((value for value in values if isinstance(value, dict)), None)
-    if value is None:
-        return {}
-    settings: dict[str, Any] = {"actions": ", ".join(_actions(value.get("actions")))}
-    settings["tiers"] = [
-        {"plugins": [_plugin(plugin) for plugin in _items(tier.get("plugins"))]}
-        for tier in _items(value.get("tiers"))
-    ]
-    configured = [
-        {"name": item["name"], "arguments": _arguments(item.get("arguments"))}
-        for item in _items(value.get("configurations"))
-        if item.get("name") in ACTIONS
-    ]
-    if configured:
-        settings["configurations"] = configured
-    return {VOLCANO_FILE: json.dumps(settings)}
-
-
-def _items(value: Any) -> Iterator[Mapping[str, Any]]:
-    return (
-        (item for item in value if isinstance(item, dict)) if isinstance(value, list) else iter(())
-    )
-
-
-def _actions(value: Any) -> Iterator[str]:
-    names = value.split(",") if isinstance(value, str) else ()
-    return (name.strip() for name in names if name.strip() in ACTIONS)
-
-
-def _plugin(plugin: Mapping[str, Any]) -> dict[str, Any]:
-    name = plugin.get("name")
-    switches = {
-        key: value
-        for key, value in plugin.items()
-        if str(key).startswith(_SWITCH) and isinstance(value, bool)
-    }
-    if name not in PLUGINS:
-        return {"name": name if name in _OTHER_PLUGINS else _CUSTOM, **switches}
-    arguments = _arguments(plugin.get("arguments"))
-    return {"name": name, **switches, **({"arguments": arguments} if arguments else {})}
-
-
-def _arguments(value: Any) -> dict[str, Any]:
-    items = value.items() if isinstance(value, dict) else ()
-    return {str(key): item for key, item in items if isinstance(item, str | int | float)}
-
-
-_OTHER_PLUGINS: Final = (
-    "cdp",
-    "deviceshare",
-    "extender",
-    "network-topology-aware",
-    "nodegroup",
-    "numaaware",
-    "pdb",
-    "rescheduling",
-    "resource-strategy-fit",
-    "resourcequota",
-    "task-topology",
-    "tdm",
-    "usage",
-)
-"""Built-in Volcano plugins that kschedx does not model."""

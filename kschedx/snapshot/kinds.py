@@ -4,19 +4,14 @@ Upstream: `kubectl api-resources` (1.35).
 """
 
 from functools import partial
-from typing import Final
+from typing import Any, Final
 from urllib.parse import quote
 
-from kschedx.api import kueue
+from kschedx.api import optional
+from kschedx.api.caching import LazyDict
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.core import ConfigMap, Namespace, Service, ServiceAccount
-from kschedx.api.devices import (
-    DeviceClass,
-    DeviceTaintRule,
-    ResourceClaim,
-    ResourceClaimTemplate,
-    ResourceSlice,
-)
+from kschedx.api.deferred import DeferredClass
 from kschedx.api.errors import UsageError
 from kschedx.api.event import Event
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
@@ -24,10 +19,11 @@ from kschedx.api.karpenter import EC2NodeClass, NodeClaim, NodePool
 from kschedx.api.lease import Lease
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.optional import KUEUE_GROUP, KUEUE_MAP, VOLCANO_MAP
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
-from kschedx.api.record import Record
+from kschedx.api.record import Record, cached_property
 from kschedx.api.scheduling import KubePodGroup, KubeWorkload, PriorityClass, RuntimeClass
 from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.storage import (
@@ -40,7 +36,6 @@ from kschedx.api.storage import (
     VolumeAttachment,
 )
 from kschedx.api.vertical_autoscaler import VerticalPodAutoscaler
-from kschedx.api.volcano import CONFIG_MAP, PodGroup, Queue, VolcanoJob
 from kschedx.api.webhooks import (
     MutatingAdmissionPolicy,
     MutatingWebhookConfiguration,
@@ -60,11 +55,13 @@ from kschedx.api.workloads.workload import PodOwner, Rollable, Workload
 from kschedx.ecosystem.operators import OWNER_KINDS
 from kschedx.snapshot.custom_resources import TYPES
 
+_Type = type[Object]
 
-class Kind(Record):
+
+class Kind(Record, dict=True):
     """A Kubernetes kind, with its Python type, API groups and resource names."""
 
-    type: type[Object]
+    source: _Type | DeferredClass[Any]
     groups: tuple[str, ...]
     """API groups that serve or once served the kind, in any version. "" is the core group."""
     plural: str
@@ -81,9 +78,18 @@ class Kind(Record):
     only: tuple[str, ...] = ()
     """If not empty, only objects with these names are read, such as specific ConfigMaps."""
 
+    @cached_property
+    def type(self) -> _Type:
+        return self.source.value if isinstance(self.source, DeferredClass) else self.source
+
     @property
+    def type_if_loaded(self) -> _Type:
+        """Like `type`, for comparisons and lookups. It imports nothing."""
+        return self.source.if_loaded if isinstance(self.source, DeferredClass) else self.source
+
+    @cached_property
     def name(self) -> str:
-        return self.type.kind_name
+        return self.source.name if isinstance(self.source, DeferredClass) else self.source.kind_name
 
     @property
     def kind(self) -> str:
@@ -139,20 +145,20 @@ def _operated(group: str, kind: str) -> Kind:
 
 OPERATED: Final = tuple(_operated(*key) for key in TYPES)
 """The kinds of operators' custom resources, which are read through a table of their fields."""
-_kueue: Final = partial(Kind, groups=(kueue.GROUP,), version="v1beta2", custom=True)
+_kueue: Final = partial(Kind, groups=(KUEUE_GROUP,), version="v1beta2", custom=True)
 KUEUE: Final = (
     _kueue(
-        kueue.KueueWorkload,
+        optional.KUEUE_WORKLOAD,
         plural="workloads",
         short=("kwl", "wl", "workload"),
         manifest_kind="Workload",
     ),
-    _kueue(kueue.LocalQueue, plural="localqueues", short=("lq",)),
-    _kueue(kueue.ClusterQueue, plural="clusterqueues", short=("cq",), namespaced=False),
-    _kueue(kueue.Cohort, plural="cohorts", namespaced=False),
-    _kueue(kueue.ResourceFlavor, plural="resourceflavors", short=("rf",), namespaced=False),
-    _kueue(kueue.WorkloadPriorityClass, plural="workloadpriorityclasses", namespaced=False),
-    _kueue(kueue.AdmissionCheck, plural="admissionchecks", namespaced=False),
+    _kueue(optional.LOCAL_QUEUE, plural="localqueues", short=("lq",)),
+    _kueue(optional.CLUSTER_QUEUE, plural="clusterqueues", short=("cq",), namespaced=False),
+    _kueue(optional.COHORT, plural="cohorts", namespaced=False),
+    _kueue(optional.RESOURCE_FLAVOR, plural="resourceflavors", short=("rf",), namespaced=False),
+    _kueue(optional.WORKLOAD_PRIORITY_CLASS, plural="workloadpriorityclasses", namespaced=False),
+    _kueue(optional.ADMISSION_CHECK, plural="admissionchecks", namespaced=False),
 )
 ALL: Final[tuple[Kind, ...]] = (
     Kind(Pod, _CORE, "pods", ("po",)),
@@ -178,10 +184,10 @@ ALL: Final[tuple[Kind, ...]] = (
     Kind(CSIDriver, _STORAGE, "csidrivers", namespaced=False),
     Kind(CSIStorageCapacity, _STORAGE, "csistoragecapacities"),
     Kind(VolumeAttachment, _STORAGE, "volumeattachments", namespaced=False),
-    Kind(ResourceClaim, _DEVICES, "resourceclaims"),
-    Kind(ResourceClaimTemplate, _DEVICES, "resourceclaimtemplates"),
-    Kind(ResourceSlice, _DEVICES, "resourceslices", namespaced=False),
-    Kind(DeviceClass, _DEVICES, "deviceclasses", namespaced=False),
+    Kind(optional.RESOURCE_CLAIM, _DEVICES, "resourceclaims"),
+    Kind(optional.RESOURCE_CLAIM_TEMPLATE, _DEVICES, "resourceclaimtemplates"),
+    Kind(optional.RESOURCE_SLICE, _DEVICES, "resourceslices", namespaced=False),
+    Kind(optional.DEVICE_CLASS, _DEVICES, "deviceclasses", namespaced=False),
     Kind(NodePool, _KARPENTER, "nodepools", namespaced=False, custom=True),
     Kind(NodeClaim, _KARPENTER, "nodeclaims", namespaced=False, custom=True),
     Kind(
@@ -192,10 +198,12 @@ ALL: Final[tuple[Kind, ...]] = (
         namespaced=False,
         custom=True,
     ),
-    Kind(PodGroup, _VOLCANO, "podgroups", ("pg",), version="v1beta1", custom=True),
-    Kind(Queue, _VOLCANO, "queues", ("q",), namespaced=False, version="v1beta1", custom=True),
+    Kind(optional.POD_GROUP, _VOLCANO, "podgroups", ("pg",), version="v1beta1", custom=True),
     Kind(
-        VolcanoJob,
+        optional.QUEUE, _VOLCANO, "queues", ("q",), namespaced=False, version="v1beta1", custom=True
+    ),
+    Kind(
+        optional.VOLCANO_JOB,
         ("batch.volcano.sh",),
         "jobs",
         ("vcjob", "vj"),
@@ -203,11 +211,9 @@ ALL: Final[tuple[Kind, ...]] = (
         custom=True,
         manifest_kind="Job",
     ),
-    Kind(
-        ConfigMap, _CORE, "configmaps", ("cm",), only=(CONFIG_MAP, STATUS_MAP, kueue.SETTINGS_MAP)
-    ),
+    Kind(ConfigMap, _CORE, "configmaps", ("cm",), only=(VOLCANO_MAP, STATUS_MAP, KUEUE_MAP)),
     Kind(ArgoRollout, ("argoproj.io",), "rollouts", ("ro",), version="v1alpha1", custom=True),
-    Kind(DeviceTaintRule, _DEVICES, "devicetaintrules", namespaced=False),
+    Kind(optional.DEVICE_TAINT_RULE, _DEVICES, "devicetaintrules", namespaced=False),
     Kind(
         KubePodGroup, _GANGS, "podgroups", version="v1beta1", custom=True, manifest_kind="PodGroup"
     ),
@@ -255,21 +261,22 @@ ADD_ONS: Final = tuple(
     k
     for k in ALL
     if (k.custom and k.groups[0] not in _FIRST_GROUPS)
-    or k.type in (HorizontalPodAutoscaler, CronJob, Lease, ServiceAccount)
+    or k.source in (HorizontalPodAutoscaler, CronJob, Lease, ServiceAccount)
     or k.groups == _ADMISSION
 )
 """The kinds that older snapshots and older RBAC roles do not cover."""
 DEVICE_KINDS: Final = tuple(kind for kind in ALL if kind.groups == _DEVICES)
+_IMPORTED: Final = tuple(kind.source for kind in ALL if isinstance(kind.source, type))
 WORKLOADS: Final = tuple(
     sorted(
-        (kind.type for kind in ALL if issubclass(kind.type, Workload)),
+        (kind for kind in _IMPORTED if issubclass(kind, Workload)),
         key=lambda kind: (not issubclass(kind, Rollable), kind.one_per_node, kind.kind_name),
     )
 )
 """The kinds that create pods, in the order in which messages name them."""
 POD_OWNERS: Final[tuple[type[PodOwner], ...]] = (*WORKLOADS, CronJob)
 WORKLOADS_BY_NAME: Final = {kind.kind_name: kind for kind in WORKLOADS}
-ROLLED_OUT: Final = tuple(kind.type for kind in ALL if issubclass(kind.type, Rollable))
+ROLLED_OUT: Final = tuple(kind for kind in _IMPORTED if issubclass(kind, Rollable))
 """The kinds that roll out a changed pod template."""
 APPLIED: Final[tuple[type[Workload], ...]] = (
     *ROLLED_OUT,
@@ -287,7 +294,9 @@ READ_TWICE: Final = frozenset(
     (*WITH_ORIGINAL, *MERGED, Node, LimitRange, *(kind.type for kind in OPERATED))
 )
 """The kinds whose JSON is read again for fields that their types lack."""
-BY_TYPE: Final[dict[type[Object], Kind]] = {kind.type: kind for kind in ALL}
+BY_NAME: Final = {kind.name: kind for kind in ALL}
+BY_TYPE: Final = LazyDict[_Type, Kind](lambda kind: BY_NAME[kind.kind_name])
+"""For indexing only. To ask whether a type has a Kind, use `BY_NAME`."""
 ROLLABLE_KINDS: Final = "Deployment, StatefulSet, DaemonSet or operator's workload"
 """The kinds with rollouts, for messages. Naming each custom kind would make these too long."""
 WORKLOAD_WORDS: Final = tuple(

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping
+from functools import cache
 from typing import Any, Final, TypeVar
 
 from msgspec import DecodeError, json
@@ -10,11 +12,12 @@ from msgspec.structs import force_setattr
 
 from kschedx.api.caching import cached_for_last
 from kschedx.api.meta import Object, Struct
+from kschedx.api.overlay import Overlay, changed_keys, updated
 from kschedx.api.record import Record, field, replace
 from kschedx.snapshot import kinds
 from kschedx.snapshot.custom_resources import TYPES, CustomResource
 
-CLUSTER_SCOPED: Final = tuple(kind.type for kind in kinds.ALL if not kind.namespaced)
+CLUSTER_SCOPED: Final = frozenset(kind.name for kind in kinds.ALL if not kind.namespaced)
 
 VERSION: Final = "kschedx.io/kubernetes-version"
 TAKEN_AT: Final = "kschedx.io/taken-at"
@@ -54,7 +57,7 @@ Original = bytes | dict[str, Any]
 
 def key_of(item: Object) -> str:
     """Return the object's key: "namespace/name", or "name" if it is cluster-scoped."""
-    return item.name if isinstance(item, CLUSTER_SCOPED) else f"{item.namespace}/{item.name}"
+    return item.name if item.kind_name in CLUSTER_SCOPED else f"{item.namespace}/{item.name}"
 
 
 def with_annotation(item: T, key: str, value: str | Struct | tuple[Struct, ...]) -> T:
@@ -88,6 +91,26 @@ def _unknown_by_kind(
     for kind, fields in {(kind, fields) for (kind, _), fields in unknown.items()}:
         found[kind] = found.get(kind, frozenset()) | fields
     return found
+
+
+def in_namespace(kind: type[T], items: Mapping[str, T], namespace: str) -> Mapping[str, T]:
+    """Return those of a snapshot's objects of one kind that are in a namespace, by key."""
+    if isinstance(items, Overlay):
+        return items.applied_to(in_namespace(kind, items.base, namespace), f"{namespace}/")
+    return _splitter(kind.kind_name)(items).get(namespace, {})
+
+
+@cache
+def _splitter(kind: str) -> Callable[[Mapping[str, Any]], Mapping[str, Mapping[str, Any]]]:
+    """Return a function that groups objects by namespace. Each kind has a cache of its own."""
+
+    def split(items: Mapping[str, Object]) -> Mapping[str, Mapping[str, Object]]:
+        found = defaultdict[str, dict[str, Object]](dict)
+        for key, item in items.items():
+            found[item.metadata.namespace][key] = item
+        return found
+
+    return cached_for_last(split)
 
 
 class Source(Record):
@@ -200,6 +223,9 @@ class Snapshot(Record):
     def get(self, kind: type[T], key: str) -> T | None:
         return self.all(kind).get(key)
 
+    def in_namespace(self, kind: type[T], namespace: str) -> Mapping[str, T]:
+        return in_namespace(kind, self.all(kind), namespace)
+
     def never_created(self, kind: type[T]) -> dict[str, T]:
         """Return a kind's objects that no API server has stored, such as those of manifests."""
         items = {} if self.as_stored else self.all(kind)
@@ -237,27 +263,18 @@ class Snapshot(Record):
 
     def changed_keys(self, kind: type[Object], other: Snapshot) -> list[str]:
         """Return the keys of one kind's objects that `other` has removed, added or replaced."""
-        before, after = self.all(kind), other.all(kind)
-        if before is after:
-            return []
-        changed = [key for key, item in after.items() if before.get(key) is not item]
-        added = sum(key not in before for key in changed)
-        if len(before) + added == len(after):
-            return changed  # nothing was removed
-        return [key for key in before if key not in after] + changed
+        return changed_keys(self.all(kind), other.all(kind))
 
     def with_objects(self, items: Iterable[Object]) -> Snapshot:
         """Return a snapshot with these objects added, replacing any of the same kind and key."""
-        changed: dict[type[Object], dict[str, Object]] = {}
+        new: dict[type[Object], dict[str, Object]] = {}
         for item in items:
-            kind = type(item)
-            if kind not in changed:
-                changed[kind] = dict(self.objects.get(kind, {}))
-            changed[kind][key_of(item)] = item
+            new.setdefault(type(item), {})[key_of(item)] = item
+        changed = {kind: updated(self.all(kind), by_key) for kind, by_key in new.items()}
         return replace(self, objects={**self.objects, **changed}, as_stored=False)
 
     def without_object(self, kind: type[Object], key: str) -> Snapshot:
         """Return a snapshot without this object. Raises KeyError if it does not exist."""
-        remaining = dict(self.objects.get(kind, {}))
-        del remaining[key]
-        return replace(self, objects={**self.objects, kind: remaining})
+        if key not in self.all(kind):
+            raise KeyError(key)
+        return replace(self, objects={**self.objects, kind: updated(self.all(kind), {}, (key,))})

@@ -1,6 +1,7 @@
 """`kschedx --help` and completion start fast: they do not import heavy libraries."""
 
 import os
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -11,8 +12,12 @@ import pytest
 from benchmarks.clusters import large
 from benchmarks.clusters.objects import write_list
 from kschedx import __version__
+from tests.questions import ask
+from tests.snapshot.live.tls_server import empty_lists, tls_server, write_kubeconfig
 
 HEAVY = ("kubernetes", "urllib3", "yaml", "msgspec", "mcp", "socketserver")
+OPTIONAL = re.compile(r"volcano|(?<!explain\.)kueue|kueue\.(?!explanation)|\.devices|\.batch")
+"""All but `explain.kueue.explanation`, which declares a field of the report of `why`."""
 
 REPORT_LOADED = """
 import sys
@@ -102,6 +107,50 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
 
     assert "kschedx.explain.diagnoses.table" in loaded
     assert [name for name in loaded if name.startswith(unneeded)] == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "question",
+    [
+        "why shop/db-1 -f example:volumes",
+        "why -f example:pools -o json",
+        "preempt deploy/ranker -f example:pools",
+        "simulate-upgrade sts/db -f example:upgrade",
+        "simulate-drain -l kubernetes.io/hostname -f example:upgrade",
+        f"check {Path(__file__).parents[2]}/kschedx/examples/shop.yaml -f example:pools",
+    ],
+    ids=lambda question: question.split()[0],
+)
+def test_no_command_loads_volcano_kueue_or_devices_for_a_cluster_without_them(question):
+    loaded = modules_loaded_by(question.split())
+
+    assert "kschedx.schedulers.kube.cycle" in loaded
+    assert list(filter(OPTIONAL.search, loaded)) == []
+
+
+@pytest.mark.slow
+def test_empty_lists_of_a_live_cluster_load_none_of_them_either(tmp_path):
+    with tls_server(empty_lists) as (address, requests):
+        trust = {"server": address, "insecure-skip-tls-verify": True}
+        path = write_kubeconfig(tmp_path / "config", trust, {"token": "t"})
+        loaded = modules_loaded_by(["why", "--kubeconfig", str(path)])
+
+    assert any("resourceclaims" in request.path for request in requests)
+    assert list(filter(OPTIONAL.search, loaded)) == []
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("example", ["devices", "gang", "kueue"])
+def test_code_that_is_loaded_late_gives_the_same_answer(example):
+    question = ["why", "-f", f"example:{example}", "-o", "json"]
+    command = [sys.executable, "-m", "kschedx", *question]
+    ask(*question)  # from then on, this process has it all
+
+    assert (
+        subprocess.run(command, capture_output=True, text=True, check=False).stdout
+        == ask(*question).out
+    )
 
 
 @pytest.mark.slow

@@ -7,13 +7,13 @@ import json
 import sys
 from typing import Any
 
-from kschedx.api.kueue import SETTINGS_MAP
+from kschedx.api.optional import KUEUE_MAP
 from kschedx.api.quantity import exact
 from kschedx.api.record import replace
 from kschedx.cluster.clock import Calendar
 from kschedx.kueue.replay import replay_admission
 from kschedx.kueue.results import AdmissionRound, AdmissionState, WorkloadVerdict
-from kschedx.snapshot.config_maps import KUEUE_FILE
+from kschedx.snapshot.kueue_settings import KUEUE_FILE
 from kschedx.snapshot.snapshot import Snapshot
 from tests.conformance import kueue_messages
 from tests.loading import read_text
@@ -28,7 +28,7 @@ def snapshot_of(case: Json) -> Snapshot:
     settings = {
         "apiVersion": "v1",
         "kind": "ConfigMap",
-        "metadata": {"name": SETTINGS_MAP, "namespace": "kueue-system"},
+        "metadata": {"name": KUEUE_MAP, "namespace": "kueue-system"},
         "data": {KUEUE_FILE: json.dumps(case.get("config") or {})},
     }
     content = json.dumps([*case["objects"], settings]).encode()

@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from typing import Final, assert_never
 
-from kschedx.api.kueue import GATED_BY, GROUP
+from kschedx.api.optional import GATED_BY, KUEUE_GROUP
 from kschedx.api.quantity import CPU, format_as_stored, unit
 from kschedx.cluster.clock import Calendar
 from kschedx.kueue.results import (
@@ -27,7 +27,7 @@ from kschedx.kueue.results import (
     WorkloadVerdict,
 )
 
-_JOB_UID: Final = f"{GROUP}/job-uid"
+_JOB_UID: Final = f"{KUEUE_GROUP}/job-uid"
 _INADMISSIBLE: Final[dict[Obstacle | None, str]] = {
     Obstacle.NO_LOCAL_QUEUE: "LocalQueue {local} doesn't exist",
     Obstacle.LOCAL_QUEUE_STOPPED: "LocalQueue {local} is inactive",

@@ -3,10 +3,10 @@
 import json
 from typing import Any
 
-from kschedx.api.kueue import SETTINGS_MAP
+from kschedx.api.optional import KUEUE_MAP
 from kschedx.kueue.replay import replay_admission
 from kschedx.kueue.results import AdmissionReplay
-from kschedx.snapshot.config_maps import KUEUE_FILE
+from kschedx.snapshot.kueue_settings import KUEUE_FILE
 from tests.loading import read_text
 
 Json = dict[str, Any]
@@ -47,7 +47,7 @@ def running(name: str, queue: str, cpu: int, *, ready: bool = True) -> Json:
 
 
 def settings(text: str = "{}") -> Json:
-    metadata = {"name": SETTINGS_MAP, "namespace": "kueue-system"}
+    metadata = {"name": KUEUE_MAP, "namespace": "kueue-system"}
     return {
         "apiVersion": "v1",
         "kind": "ConfigMap",

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from kschedx.api.kueue import ClusterQueue
-from kschedx.snapshot.config_maps import KUEUE_FILE, parse_settings, trim_to_kueue_settings
+from kschedx.snapshot.kueue_settings import KUEUE_FILE, parse_settings, trim_to_kueue_settings
 from kschedx.snapshot.live.client import HttpResponse
 from kschedx.snapshot.live.read import read_cluster
 from tests.kueue.objects import Json, kueue, settings

@@ -73,7 +73,7 @@ def test_no_eviction_breaks_a_budget(snapshot: Snapshot, how: Replacement | None
         for key in world.initial.budgets.of(event.pod.pod):
             covered = sum(key in world.initial.budgets.of(pod) for pod in ready.values())
             spec = snapshot.all(PodDisruptionBudget)[key].spec
-            size = len(world.initial.budgets.pods[key])
+            size = len(world.initial.covered_keys(key))
             evictions.append((event, covered, health(spec, covered, size).desired))
     assume(evictions)
 

@@ -4,6 +4,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from kschedx.api.pod import Pod
+from kschedx.api.policy import PodDisruptionBudget
 from kschedx.cluster.views import ClusterView
 from kschedx.simulate.initial_state import InitialState
 from tests.simulate.clusters import budget, cluster, deployment, node, pod, stateful_set
@@ -63,7 +64,9 @@ def contents(state):
         "workloads": store.workloads,
         "time": state.calendar,
         "serial": state.last_serial,
-        "budgets": state.budgets.pods,
+        "budgets": {
+            key: state.covered_keys(key) for key in state.snapshot.all(PodDisruptionBudget)
+        },
     }
 
 

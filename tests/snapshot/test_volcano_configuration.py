@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kschedx.api.meta import StringMap
-from kschedx.snapshot.config_maps import trim_to_volcano_settings
+from kschedx.snapshot.volcano_settings import trim_to_volcano_settings
 
 CONFIGURED = """
 actions: "enqueue, mine, allocate"

@@ -24,6 +24,7 @@ from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import OTHERS, ExpectedNode, GroupAnswer, Obstacle, ScaleUp
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.needs import RETRY_SECONDS
+from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
@@ -244,7 +245,12 @@ class NodeGroupAnswers(Autoscaler):
 
     def _other_groups(self) -> Iterator[GroupAnswer]:
         """Yield an "unknown" answer if the snapshot may not show all node groups."""
-        if creator := group_creator([view.node for view in self._cluster.nodes.values()]):
+        examples = (next(iter(names)) for names in self._cluster.grouped(_creator_of).values())
+        if creator := group_creator([self._cluster.nodes[name].node for name in examples]):
             yield GroupAnswer(OTHERS, Reason(Why.GROUPS_ON_DEMAND, (creator,)), decided=False)
         elif self._status is None:
             yield GroupAnswer(OTHERS, Reason(Why.STATUS_NOT_READ), decided=False)
+
+
+def _creator_of(view: NodeView) -> tuple[str]:
+    return (group_creator((view.node,)),)

@@ -9,7 +9,7 @@ from collections import Counter
 from typing import Final
 
 from kschedx.api.cluster_autoscaler import BackoffInfo, NodeGroupStatus
-from kschedx.api.devices import ResourceSlice
+from kschedx.api.optional import RESOURCE_SLICE
 from kschedx.api.record import Record, cached_property, replace
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import Obstacle, obstacle_in
@@ -185,7 +185,9 @@ def _with_total(group: NodeGroup, total: int | None, groups: list[NodeGroup]) ->
 
 def _awaits_driver(view: NodeView, cluster: ClusterView) -> bool:
     """Return whether a node has the label of a GPU, and no device plugin offers one."""
-    if view.labels.keys().isdisjoint(GPU_MODEL_LABELS) or cluster.snapshot.all(ResourceSlice):
+    if view.labels.keys().isdisjoint(GPU_MODEL_LABELS) or cluster.snapshot.all(
+        RESOURCE_SLICE.if_loaded
+    ):
         return False
     return not any(has for name, has in view.allocatable.items() if name.startswith(_GPU_VENDORS))
 

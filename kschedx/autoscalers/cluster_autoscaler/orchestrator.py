@@ -16,7 +16,7 @@ from kschedx.api.record import Record, cached_property
 from kschedx.api.work import extra_work_limit
 from kschedx.autoscalers.cluster_autoscaler.binpacking import Option, estimate
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup
-from kschedx.autoscalers.cluster_autoscaler.packing import Packing, has_room
+from kschedx.autoscalers.cluster_autoscaler.packing import Packing
 from kschedx.autoscalers.cluster_autoscaler.pods import EqualPods
 from kschedx.autoscalers.cluster_autoscaler.templates import Template
 from kschedx.cluster.views import ClusterView
@@ -159,15 +159,13 @@ class Orchestrator:
     @cached_property
     def _roomy(self) -> dict[EqualPods, list[str]]:
         """The present nodes that have the cpu and memory for a pod."""
-        by_size: dict[object, list[str]] = {}
         roomy = {}
         for equal in self._pods:
-            pod = equal.pods[0]
-            if (size := (pod.requests.get(CPU), pod.requests.get(MEMORY))) not in by_size:
-                nodes = self._cluster.nodes.values()
-                by_size[size] = [node.name for node in nodes if has_room(node, pod)]
-            rules = self._start.first_rules(equal) if by_size[size] else None
-            views = map(self._cluster.nodes.__getitem__, by_size[size])
+            requests = equal.pods[0].requests
+            views = self._cluster.nodes_with_free(
+                {name: requests.get(name, 0) for name in (CPU, MEMORY)}
+            )
+            rules = self._start.first_rules(equal) if views else None
             roomy[equal] = [n.name for n in views if rules and not rules.rejected_by_node_alone(n)]
         return roomy
 

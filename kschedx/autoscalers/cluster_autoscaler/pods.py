@@ -49,7 +49,9 @@ def delay_of(pod: Pod) -> int:
 
 def without_expendable_pods(cluster: ClusterView) -> ClusterView:
     """Return the cluster as the autoscaler sees it."""
-    nodes = (n for n in cluster.nodes.values() if n.lowest_priority < EXPENDABLE_PRIORITY_CUTOFF)
+    groups = cluster.by_lowest_priority
+    low = (groups[priority] for priority in groups if priority < EXPENDABLE_PRIORITY_CUTOFF)
+    nodes = (cluster.nodes[name] for names in low for name in names)
     keys = [p.key for node in nodes for p in node.pods if p.priority < EXPENDABLE_PRIORITY_CUTOFF]
     return cluster.without_pods(keys) if keys else cluster
 

@@ -5,10 +5,12 @@ pkg/controllers/provisioning/{provisioner,scheduling/scheduler}.go (v1.15.0),
 buildDaemonOverheadGroups.
 """
 
-from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
+from kschedx.api.caching import cached_for_last
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import ObjectMeta
+from kschedx.api.overlay import Overlay
 from kschedx.api.pod import Affinity, NodeAffinity, Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.api.workloads.daemonset import DaemonSet
@@ -109,17 +111,33 @@ class DaemonPods:
 
 def daemon_pods_of(snapshot: Snapshot) -> list[Pod]:
     """Return one pod for each DaemonSet: its newest, or else one from its template."""
-    daemon_sets = snapshot.all(DaemonSet).values()
-    namespaces = {daemon_set.namespace for daemon_set in daemon_sets}
+    daemon_sets, by_owner = snapshot.all(DaemonSet).values(), _newest_pods(snapshot.all(Pod))
+    pods = (_pod_of(item, by_owner.get(item.metadata.uid)) for item in daemon_sets)
+    return [pod for pod in pods if not pod.spec.resource_claims]
+
+
+def _newest_pods(pods: Mapping[str, Pod]) -> Mapping[str, Pod]:
+    """Return the newest pod of each DaemonSet, by the DaemonSet's uid."""
+    if not isinstance(pods, Overlay):
+        return _newest_as_read(pods)
+    known = _newest_as_read(pods.base).values()
+    are_kept = all(pods.get(pod.key) is pod for pod in known)
+    return _newest_among((*known, *pods.changed.values()) if are_kept else pods.values())
+
+
+@cached_for_last
+def _newest_as_read(pods: Mapping[str, Pod]) -> Mapping[str, Pod]:
+    return _newest_among(pods.values())
+
+
+def _newest_among(pods: Iterable[Pod]) -> Mapping[str, Pod]:
     by_owner: dict[str, Pod] = {}
-    for pod in snapshot.all(Pod).values():
-        owner = pod.metadata.controller if pod.metadata.namespace in namespaces else None
-        if owner is not None and workload_kind(owner).one_per_node:
+    for pod in pods:
+        if (owner := pod.metadata.controller) is not None and workload_kind(owner).one_per_node:
             newest = by_owner.get(owner.uid)
             if newest is None or _creation_time(pod) > _creation_time(newest):
                 by_owner[owner.uid] = pod
-    pods = (_pod_of(item, by_owner.get(item.metadata.uid)) for item in daemon_sets)
-    return [pod for pod in pods if not pod.spec.resource_claims]
+    return by_owner
 
 
 def _creation_time(pod: Pod) -> str:

@@ -3,12 +3,18 @@
 Upstream: sigs.k8s.io/karpenter pkg/controllers/provisioning/scheduling/existingnode.go (v1.15.0).
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Hashable, Iterable, Mapping
 from functools import reduce
+from itertools import chain
 
+from kschedx.api.caching import LazyDict
+from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
+from kschedx.api.quantity import CPU
 from kschedx.api.record import Record, cached_property
+from kschedx.api.work import Units, charge
 from kschedx.autoscalers.karpenter import room
+from kschedx.autoscalers.karpenter.cluster_state import StateNodes
 from kschedx.autoscalers.karpenter.compatibility import is_met
 from kschedx.autoscalers.karpenter.daemons import DaemonPods
 from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
@@ -139,6 +145,38 @@ class ExistingNode:
         )
 
 
-def sort_nodes(nodes: Iterable[ExistingNode]) -> list[ExistingNode]:
-    """Sort nodes as Karpenter tries them: initialized nodes first, then by name."""
-    return sorted(nodes, key=lambda node: (not node.source.initialized, node.name))
+class ExistingNodes:
+    """The nodes of one provisioning pass. Only those that a pod may get are looked at."""
+
+    def __init__(self, nodes: StateNodes, shared: SharedByExisting) -> None:
+        self._nodes = nodes
+        self._used = LazyDict[StateNode, ExistingNode](lambda node: ExistingNode(node, shared))
+        self._candidates: dict[Hashable, list[ExistingNode]] = {}
+
+    def candidates(self, request: PodToProvision) -> list[ExistingNode]:
+        """Return the nodes with tolerated taints that had the pod's cpu free before the pass."""
+        key = tolerations, cpu_milli = request.pod.spec.tolerations, request.needs.get(CPU, 0)
+        if key not in self._candidates:
+            groups = self._nodes.grouped(_taints)
+            tolerated = (
+                groups[each] for each in groups if not untolerated_taints(each, tolerations)
+            )
+            nodes = [self._nodes.by_id[each] for each in sorted(chain(*tolerated))]
+            charge(Units.NODE_OR_POD_PASSED * len(nodes))
+            self._candidates[key] = self._sorted(n for n in nodes if n.free_cpu_milli >= cpu_milli)
+        return self._candidates[key]
+
+    @property
+    def pods(self) -> dict[str, tuple[Pod, ...]]:
+        """The pods that the pass has assigned, by node name."""
+        used = self._sorted(source for source, node in self._used.items() if node.pods)
+        return {node.name: tuple(node.pods) for node in used}
+
+    def _sorted(self, nodes: Iterable[StateNode]) -> list[ExistingNode]:
+        """Sort nodes as Karpenter tries them: initialized nodes first, then by name."""
+        ordered = sorted(nodes, key=lambda node: (not node.initialized, node.name))
+        return [self._used[node] for node in ordered]
+
+
+def _taints(node: StateNode) -> list[tuple[Taint, ...]]:
+    return [] if node.is_being_deleted else [node.taints]

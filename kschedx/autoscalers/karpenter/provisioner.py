@@ -22,8 +22,9 @@ from kschedx.api.record import Record, field, replace
 from kschedx.api.work import Units, charge
 from kschedx.autoscalers.karpenter import candidates, room
 from kschedx.autoscalers.karpenter import upstream_messages as messages
+from kschedx.autoscalers.karpenter.cluster_state import ClusterState, StateNodes
 from kschedx.autoscalers.karpenter.daemons import daemon_pods_of
-from kschedx.autoscalers.karpenter.existing import ExistingNode, SharedByExisting, sort_nodes
+from kschedx.autoscalers.karpenter.existing import ExistingNodes, SharedByExisting
 from kschedx.autoscalers.karpenter.machines import (
     InstanceTypeFilter,
     ParsedInstanceType,
@@ -48,7 +49,7 @@ from kschedx.autoscalers.karpenter.refusals import (
 from kschedx.autoscalers.karpenter.request import PodToProvision, relax, without_topology
 from kschedx.autoscalers.karpenter.requirements import of_pod
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
-from kschedx.autoscalers.karpenter.state import ClusterState, StateNode
+from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.templates import Templates
 from kschedx.autoscalers.karpenter.topology import Censuses, Topology
 from kschedx.autoscalers.karpenter.volumes import claims_by_driver, topology_alternatives
@@ -121,7 +122,7 @@ class Provisioner:
     ) -> None:
         self.settings = settings
         self.market = InstanceTypeFilter(machines)
-        self._nodes = ClusterState().nodes
+        self._state = ClusterState()
         self._empty_nodes = ClusterState().nodes
         self._censuses: Censuses = {}
         self._without_pods = cached_for_last(self._make_input_without_pods)
@@ -146,12 +147,11 @@ class Provisioner:
         return plan
 
     def _plan(self, snapshot: Snapshot, on_progress: Callable[[int, int], None]) -> Plan:
-        charge(Units.NODE_OR_POD_PASSED * len(snapshot.all(Pod)))
-        nodes = self._nodes(snapshot, snapshot.all(Pod).values())
+        nodes = self._state.nodes(snapshot, snapshot.all(Pod))
         rejected: dict[str, str] = {}
         waiting: list[Pod] = []
         passed_over: list[str] = []
-        for pod in [pod for pod in snapshot.all(Pod).values() if not pod.spec.node_name]:
+        for pod in self._state.pods_without_node:
             if candidates.is_provisionable(pod):
                 why = messages.rejection(pod, snapshot)
                 if why:
@@ -162,8 +162,7 @@ class Provisioner:
                 passed_over.append(pod.key)
         waiting += [
             pod
-            for node in nodes
-            if node.is_being_deleted
+            for node in nodes.by_name(nodes.being_deleted)
             for pod in node.pods
             if candidates.is_reschedulable(pod, snapshot)
         ]
@@ -196,8 +195,8 @@ class Provisioner:
             node_pools=tuple(template.name for template in templates.usable),
             skipped=skipped | templates.skipped,
             too_few_values=templates.too_few_values,
-            existing={node.name: tuple(node.pods) for node in run.existing if node.pods},
-            starting=tuple(node for node in nodes if not node.initialized),
+            existing=run.existing.pods,
+            starting=tuple(nodes.by_name(nodes.starting)),
             new=tuple(run.planned),
             refused=refused,
             left=start.limits,
@@ -221,8 +220,8 @@ class Provisioner:
     def _make_input_without_pods(self, snapshot: Snapshot) -> _PassInput:
         pools = snapshot.all(NodePool).values()
         node_pools = candidates.sort_node_pools(p for p in pools if not candidates.skip_reason(p))
-        nodes = self._empty_nodes(snapshot, ())
-        starting = [node for node in nodes if not node.initialized]
+        nodes = self._empty_nodes(snapshot, {})
+        starting = StateNodes({key: nodes.by_id[key] for key in nodes.starting})
         templates = self._templates((_unlimited(node_pools), []))
         return _PassInput(snapshot, starting, templates, (), _limits_left(node_pools, nodes))
 
@@ -232,18 +231,25 @@ def _unlimited(node_pools: Iterable[NodePool]) -> list[NodePool]:
     return [node_pool.with_limits({}) for node_pool in node_pools]
 
 
-def _limits_left(
-    node_pools: Iterable[NodePool], nodes: Iterable[StateNode]
-) -> dict[str, ResourceAmounts]:
+def _limits_left(node_pools: Iterable[NodePool], nodes: StateNodes) -> dict[str, ResourceAmounts]:
     """Return what the limits of each NodePool allow beside its nodes."""
     left: dict[str, ResourceAmounts] = {
         pool.name: thousandths(pool.spec.limits) for pool in node_pools
     }
-    for node in nodes:
-        name = node.labels.get(NODE_POOL, "")
-        if left.get(name) and not node.is_being_deleted:
-            left[name] = room.subtract(left[name], node.capacity)
+    for (name, capacity), ids in nodes.grouped(_pool_and_capacity).items():
+        if left.get(name):
+            total = {resource: each * len(ids) for resource, each in capacity}
+            left[name] = room.subtract(left[name], total)
     return left
+
+
+def _pool_and_capacity(node: StateNode) -> list[tuple[str, tuple[tuple[str, int], ...]]]:
+    name = node.labels.get(NODE_POOL)
+    return [(name, tuple(node.capacity.items()))] if name and not node.is_being_deleted else []
+
+
+def _host(node: StateNode) -> list[str]:
+    return [] if node.is_being_deleted else [node.host]
 
 
 def _is_deferred(reason: NodePoolRefusals) -> bool:
@@ -254,7 +260,7 @@ class _PassInput(Record):
     """The input of a provisioning pass: the nodes, the NodePools and the pending pods."""
 
     snapshot: Snapshot
-    nodes: Sequence[StateNode]
+    nodes: StateNodes
     templates: Templates
     waiting: Sequence[Pod]
     limits: Mapping[str, ResourceAmounts]
@@ -283,13 +289,11 @@ class _Pass:
         )
         reservations = Reservations(templates.with_reservations)
         self._shared = SharedPassState(self._topology, reservations, market)
-        staying = [node for node in start.nodes if not node.is_being_deleted]
-        self._topology.register(HOSTNAME, [node.host for node in staying])
+        self._topology.register(HOSTNAME, start.nodes.grouped(_host))
         shared = SharedByExisting(
             snapshot, market, templates.daemon_pods, self._topology, start.limits.keys()
         )
-        self.existing = sort_nodes(ExistingNode(node, shared) for node in staying)
-        self._with_cpu: dict[int, list[ExistingNode]] = {}
+        self.existing = ExistingNodes(start.nodes, shared)
         self._hosts = count(1)
         self._refusal_cache: dict[tuple[str, str, int], NodePoolRefusal] = {}
         """A cache of the reasons why a NodePool rejected a pod.
@@ -343,9 +347,10 @@ class _Pass:
     def _place(self, request: PodToProvision) -> NodePoolRefusals | None:
         if request.pod.spec.resource_claims:
             return NodePoolRefusals(overall=messages.DEVICE_CLAIMS)
-        charge(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(self.existing))
+        nodes = self.existing.candidates(request)
+        charge(Units.POD_PROVISIONED + Units.NODE_OR_POD_PASSED * len(nodes))
         cacheable = not self._topology.concerns(request.pod)
-        for existing in self._nodes_with_cpu(request.needs.get(CPU, 0)):
+        for existing in nodes:
             if cacheable and request.equivalence_key in existing.rejected_keys:
                 continue
             if existing.try_add(request):
@@ -364,13 +369,6 @@ class _Pass:
         if not self._templates.usable:
             return NodePoolRefusals(overall=messages.NO_USABLE_POOL)
         return self._make_node(request, cacheable=cacheable)
-
-    def _nodes_with_cpu(self, cpu_milli: int) -> list[ExistingNode]:
-        """Return the nodes that had so much cpu free before the pass. In a full cluster, few do."""
-        if cpu_milli not in self._with_cpu:
-            nodes = [node for node in self.existing if node.source.free_cpu_milli >= cpu_milli]
-            self._with_cpu[cpu_milli] = nodes
-        return self._with_cpu[cpu_milli]
 
     def _make_node(self, request: PodToProvision, *, cacheable: bool) -> NodePoolRefusals | None:
         reasons: dict[str, NodePoolRefusal] = {}

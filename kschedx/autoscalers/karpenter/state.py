@@ -1,10 +1,9 @@
 """Karpenter's view of nodes that exist or are starting.
 
-Upstream: sigs.k8s.io/karpenter pkg/controllers/state/{cluster,statenode}.go (v1.15.0).
+Upstream: sigs.k8s.io/karpenter pkg/controllers/state/statenode.go (v1.15.0).
 """
 
-from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from kschedx.api.karpenter import NodeClaim
@@ -22,8 +21,7 @@ from kschedx.autoscalers.karpenter.requirements import (
 )
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.cluster.accounting import thousandths
-from kschedx.ecosystem.karpenter import HOSTNAME, INITIALIZED, INSTANCE_TYPE, NODE_POOL, REGISTERED
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.ecosystem.karpenter import HOSTNAME, INITIALIZED, REGISTERED
 
 _EPHEMERAL_TAINTS: Final = frozenset(
     {
@@ -174,52 +172,9 @@ class StateNode:
             found.setdefault(pod.namespace, []).append(pod)
         return found
 
-    @cached_property
-    def pods_with_affinity(self) -> Sequence[Pod]:
-        return [pod for pod in self.pods if pod.spec.affinity is not None]
-
 
 def _of_daemon_set(pod: Pod) -> bool:
     return any(
         owner.kind == "DaemonSet" and owner.api_version == "apps/v1"
         for owner in pod.metadata.owner_references
     )
-
-
-class ClusterState:
-    """The nodes of one snapshot after another. A node that has not changed keeps its StateNode."""
-
-    def __init__(self) -> None:
-        self._known: dict[str, StateNode] = {}
-
-    def nodes(self, snapshot: Snapshot, all_pods: Iterable[Pod]) -> list[StateNode]:
-        """Return all nodes and launched NodeClaims with their pods, as Karpenter tracks them."""
-        by_node: dict[str, list[Pod]] = defaultdict(list)
-        for pod in all_pods:
-            if not pod.terminal:
-                by_node[pod.spec.node_name].append(pod)
-        before, self._known = self._known, {}
-        for key, (node, claim) in _machines(snapshot).items():
-            pods = by_node[node.metadata.name] if node is not None else []
-            old = before.get(key)
-            if old is None or old.node is not node or old.claim is not claim or old.pods != pods:
-                old = StateNode(node, claim, pods)
-            self._known[key] = old
-        return list(self._known.values())
-
-
-def _machines(snapshot: Snapshot) -> dict[str, tuple[Node | None, NodeClaim | None]]:
-    """Return the Node and the NodeClaim of each machine, by provider ID."""
-    found: dict[str, tuple[Node | None, NodeClaim | None]] = {
-        claim.status.provider_id: (None, claim)
-        for claim in snapshot.all(NodeClaim).values()
-        if claim.status.provider_id
-    }
-    for node in snapshot.all(Node).values():
-        labels = node.metadata.labels
-        starting = not labels.get(INSTANCE_TYPE) and not labels.get(INITIALIZED)
-        if labels.get(NODE_POOL) and (not node.spec.provider_id or starting):
-            continue
-        key = node.spec.provider_id or node.name
-        found[key] = node, found[key][1] if key in found else None
-    return found

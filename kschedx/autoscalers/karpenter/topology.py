@@ -20,9 +20,11 @@ from kschedx.api.core import Namespace
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.api.node import Node, Taint
+from kschedx.api.overlay import changed_keys
 from kschedx.api.pod import Pod, PodAffinityTerm, Toleration, TopologySpreadConstraint
 from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, IN, NOTHING, Selector, SelectorError, parse
+from kschedx.autoscalers.karpenter.cluster_state import StateNodes
 from kschedx.autoscalers.karpenter.compatibility import is_met
 from kschedx.autoscalers.karpenter.machines import ParsedInstanceType
 from kschedx.autoscalers.karpenter.refusals import NoDomain
@@ -249,7 +251,7 @@ class Topology:
         self,
         domains: Domains,
         censuses: Censuses,
-        nodes: Iterable[StateNode],
+        nodes: StateNodes,
         waiting: Collection[Pod],
         namespaces: Mapping[str, Namespace],
         *,
@@ -263,7 +265,7 @@ class Topology:
         """
         self._domains = domains
         self._censuses = censuses
-        self._nodes = {state: state.node for state in nodes if state.node is not None}
+        self._nodes = nodes.by_id
         self._moving = {pod.key for pod in waiting}
         self._waiting_in = {pod.namespace for pod in waiting}
         self._namespaces = namespaces
@@ -274,10 +276,12 @@ class Topology:
 
         If a new pod matches the rule of pod A, it must not be placed in A's topology domain.
         """
-        for state, node in self._nodes.items():
-            for pod in state.pods_with_affinity:
-                if pod.key not in self._moving:
-                    self._add_inverse_anti_affinity(pod, node.labels)
+        groups = nodes.grouped(_repelled_namespaces)
+        repelling = set[str]().union(*(groups.get(name, ()) for name in (None, *self._waiting_in)))
+        for state in nodes.by_name(repelling):
+            for pod in state.pods:
+                if pod.spec.affinity and state.node and pod.key not in self._moving:
+                    self._add_inverse_anti_affinity(pod, state.node.labels)
         for pod in waiting:
             self.update(pod)
 
@@ -408,10 +412,7 @@ class Topology:
         return frozenset((*term.namespaces, *selected))
 
     def _add_inverse_anti_affinity(self, pod: Pod, domains: Mapping[str, str]) -> None:
-        affinity = pod.spec.affinity
-        if affinity is None or affinity.pod_anti_affinity is None:
-            return
-        for term in affinity.pod_anti_affinity.required:
+        for term in _required_anti_affinity(pod):
             if self._waiting_in.isdisjoint(self._namespaces_of(pod, term)):
                 continue  # it keeps no waiting pod away
             rule = self._affinity(pod, ANTI_AFFINITY, term)
@@ -434,12 +435,27 @@ class Topology:
             rule.record(domain for key in keys if key not in self._moving)
 
 
+def _required_anti_affinity(pod: Pod) -> Sequence[PodAffinityTerm]:
+    side = pod.spec.affinity and pod.spec.affinity.pod_anti_affinity
+    return side.required if side else ()
+
+
+def _repelled_namespaces(node: StateNode) -> set[str | None]:
+    """Return the namespaces whose pods those of a node may keep away. None stands for any."""
+    found: set[str | None] = set()
+    for pod in node.pods:
+        for term in _required_anti_affinity(pod):
+            is_named = term.namespace_selector is None
+            found.update((term.namespaces or (pod.namespace,)) if is_named else (None,))
+    return found
+
+
 class Census:
     """What one rule counts on each node. The passes of a question share it, as few nodes differ."""
 
     def __init__(self, rule: TopologyGroup) -> None:
         self._rule = rule
-        self._nodes: Mapping[StateNode, Node] = {}
+        self._nodes: Mapping[str, StateNode] = {}
         self.domains: dict[StateNode, str] = {}
         self.pods: dict[StateNode, tuple[str, list[str]]] = {}
         """The domain and the keys of the matching pods, for each node that has any."""
@@ -448,12 +464,13 @@ class Census:
         """Return whether a rule with the same `identity` really counts the same."""
         return (rule.filter, rule.raw_selector) == (self._rule.filter, self._rule.raw_selector)
 
-    def update(self, nodes: Mapping[StateNode, Node]) -> None:
-        for state in self._nodes.keys() - nodes.keys():
-            self.domains.pop(state, None)
-            self.pods.pop(state, None)
-        for state in nodes.keys() - self._nodes.keys():
-            self._add(state, nodes[state])
+    def update(self, nodes: Mapping[str, StateNode]) -> None:
+        for key in changed_keys(self._nodes, nodes):
+            if (old := self._nodes.get(key)) is not None:
+                self.domains.pop(old, None)
+                self.pods.pop(old, None)
+            if (new := nodes.get(key)) is not None and new.node is not None:
+                self._add(new, new.node)
         self._nodes = nodes
 
     def _add(self, state: StateNode, node: Node) -> None:

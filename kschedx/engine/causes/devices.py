@@ -7,6 +7,7 @@ if the caller asks for all the reasons why a node rejects the pod.
 from kschedx.api.words import format_count, join_names
 from kschedx.engine.causes.cause import AnyClaimCause, Cause, CompoundCause, introduced
 from kschedx.engine.causes.device_findings import RequestFindings, UnusablePool, best_alternatives
+from kschedx.engine.causes.room import NO_DEVICES_CODE
 
 # Causes on one node.
 
@@ -109,7 +110,7 @@ class TooFewDevices(CompoundCause):
 class NoDevices(TooFewDevices):
     """The node has too few usable devices for the pod."""
 
-    code = "no-devices"
+    code = NO_DEVICES_CODE
     invalid_pools: bool = False
     """Whether the scheduler's message blames an invalid device pool on the node."""
 

@@ -1,6 +1,7 @@
 """Causes related to node capacity: resources, pod count, host ports and volume attachments."""
 
 from collections.abc import Hashable
+from typing import Final
 
 from kschedx.api.quantity import show_each
 from kschedx.api.storage import READ_WRITE_ONCE_POD
@@ -218,3 +219,7 @@ class UncountableClaim(Cause):
 
     def subject(self) -> str:
         return f"claim {self.claim} does not exist"
+
+
+NO_DEVICES_CODE: Final = "no-devices"
+"""The code of `devices.NoDevices`, for those who need not load that module."""

@@ -4,6 +4,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
 from kschedx.api.deferred import Deferred
+from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.record import Record
 from kschedx.explain.diagnoses import fallback, waiting
 from kschedx.explain.diagnoses.capacity import at_maximum, full, large_request, not_offered
@@ -44,7 +45,8 @@ def _for_devices(name: str) -> _Rare:
 
 def _asks_for_devices(evidence: Evidence) -> bool:
     pod = evidence.attempt.pod
-    return bool(pod.pod.spec.resource_claims) or any("/" in name for name in pod.spec_requests)
+    served = pod.spec_requests if evidence.snapshot.all(DEVICE_CLASS.if_loaded) else ()
+    return bool(pod.pod.spec.resource_claims) or any("/" in name for name in served)
 
 
 def _for_placed(name: str) -> _Rare:

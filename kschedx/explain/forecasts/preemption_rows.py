@@ -8,13 +8,13 @@ from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.words import few_names
 from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.claims import StorageExhausted
-from kschedx.engine.causes.devices import NoDevices
 from kschedx.engine.causes.neighbours import (
     NoPodToBeNear,
     PodToBeApartFrom,
     RepelledByPod,
     SkewTooLarge,
 )
+from kschedx.engine.causes.optional import NO_DEVICES
 from kschedx.explain.autoscaling.refusal import refusal_clause
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.what_if import ByHand, PreemptionVerdict
@@ -141,7 +141,9 @@ def _why_no_victims(evidence: Evidence) -> str:
         return "evicting all pods of lower priority would not be enough"
     nodes = [node for node in preemption.no_victims if node in left]
     if not nodes:
-        in_use = evidence.situation is Situation.FULL_NOW and evidence.only_left(NoDevices)
+        in_use = evidence.situation is Situation.FULL_NOW and evidence.only_left(
+            NO_DEVICES.if_loaded
+        )
         return _KEEPS_DEVICES if in_use else ""
     is_assumed = evidence.pod.priority > 0 and PRIORITY in evidence.snapshot.unknown_in(Pod)
     if is_assumed and "No preemption victims" not in evidence.agreement.recorded:
@@ -158,7 +160,7 @@ def why_by_hand(by_hand: ByHand, evidence: Evidence) -> str:
             "the scheduler's dry run first removes all pods of lower priority, "
             f"including {evidence.names(by_hand.near)}, which this pod must run next to"
         )
-    if evidence.causes.on_nodes(NoDevices):
+    if evidence.causes.on_nodes(NO_DEVICES.if_loaded):
         return _KEEPS_DEVICES
     pods = evidence.snapshot.all(Pod)
     if any(pods[key].spec.node_name not in by_hand.nodes for key in by_hand.pods):

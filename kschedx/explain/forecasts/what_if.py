@@ -347,7 +347,7 @@ def what_if(attempt: Attempt, cluster: ClusterView, scheduler: Scheduler) -> Wha
         return NOTHING
 
     def place(pod: PodView, cluster: ClusterView) -> tuple[str, ...]:
-        return scheduler.attempt(pod, cluster, every_rule=False, dry_runs=False).winners
+        return scheduler.place(pod, cluster).winners
 
     preemption = attempt.preemption
     preempts = preemption is not None and preemption.enabled and preemption.nominated

@@ -3,7 +3,8 @@
 from collections.abc import Iterable, Iterator
 from typing import ClassVar, Final, Self
 
-from kschedx.api.kueue import NEVER, QUEUE_LABEL, AdmissionCheck
+from kschedx.api.kueue import NEVER, AdmissionCheck
+from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.words import agree, few_names, noun_and_names
 from kschedx.cluster.rows import Label, Row, in_label_order
 from kschedx.cluster.units import Unit

@@ -15,6 +15,7 @@ from kschedx.api.json_patch import Operation, apply_patch, as_document, json_pat
 from kschedx.api.kueue import ClusterQueue, KueueWorkload
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.pod import PodTemplate, Toleration
 from kschedx.api.quantity import amount, exact
 from kschedx.api.record import Record, replace
@@ -291,7 +292,7 @@ def other_queues(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     others = nearest_first(current, queues.keys() - {current})
     for name in sorted(others, key=lambda other: queues[other].spec.cluster_queue != current):
         step = Step("use-queue", f"use LocalQueue {name}", command=_queue_command(evidence, name))
-        labels = ({api.QUEUE_LABEL: each} for each in (current, name))
+        labels = ({QUEUE_LABEL: each} for each in (current, name))
         diff = diff_of(_job_name(evidence), next(labels), next(labels), "metadata.labels")
         if evidence.queued.owner.kind == "Workload":
             diff = diff_of(_job_name(evidence), {"queueName": current}, {"queueName": name}, "spec")
@@ -305,8 +306,8 @@ def _job_name(evidence: AdmissionEvidence) -> str:
 def _queue_command(evidence: AdmissionEvidence, name: str) -> str:
     """Return the command that names another queue; empty if Kueue's webhook would refuse it."""
     queued, owner = evidence.queued, evidence.queued.owner
-    label = "-n", owner.namespace, f"{api.QUEUE_LABEL}={name}", "--overwrite"
-    is_labelled = queued.item and api.QUEUE_LABEL in queued.item.metadata.labels
+    label = "-n", owner.namespace, f"{QUEUE_LABEL}={name}", "--overwrite"
+    is_labelled = queued.item and QUEUE_LABEL in queued.item.metadata.labels
     if queued.integration.keeps_queue and is_labelled:
         if any(p.spec.node_name for q in evidence.kueue.index.by_owner[owner] for p in q.pods):
             return ""

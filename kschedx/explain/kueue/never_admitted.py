@@ -5,14 +5,9 @@ from typing import ClassVar, Final, Self
 
 from kschedx.api import selectors
 from kschedx.api.core import Namespace
-from kschedx.api.kueue import (
-    GATED_BY,
-    QUEUE_LABEL,
-    ClusterQueue,
-    ResourceFlavor,
-    WorkloadPriorityClass,
-)
+from kschedx.api.kueue import ClusterQueue, ResourceFlavor, WorkloadPriorityClass
 from kschedx.api.numbers import parse_integer
+from kschedx.api.optional import GATED_BY, QUEUE_LABEL
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import PODS
 from kschedx.api.record import replace

@@ -4,9 +4,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api import kueue as api
-from kschedx.api.kueue import GROUP, MIN_PARALLELISM, QUEUE_LABEL, KueueWorkload, PodSet
+from kschedx.api.kueue import KueueWorkload, PodSet
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
+from kschedx.api.optional import KUEUE_GROUP, MIN_PARALLELISM, QUEUE_LABEL
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record, cached_property
 from kschedx.api.scheduling import PriorityClass
@@ -19,10 +20,10 @@ from kschedx.ecosystem.kueue_integrations import Integration, integration_of
 from kschedx.kueue.requests import wanted_counts
 from kschedx.snapshot.snapshot import Snapshot
 
-ADMISSION_GATE: Final = f"{GROUP}/admission"
-GROUP_LABEL: Final = f"{GROUP}/pod-group-name"
-GROUP_SIZE: Final = f"{GROUP}/pod-group-total-count"
-PRIORITY_LABEL: Final = f"{GROUP}/priority-class"
+ADMISSION_GATE: Final = f"{KUEUE_GROUP}/admission"
+GROUP_LABEL: Final = f"{KUEUE_GROUP}/pod-group-name"
+GROUP_SIZE: Final = f"{KUEUE_GROUP}/pod-group-total-count"
+PRIORITY_LABEL: Final = f"{KUEUE_GROUP}/priority-class"
 _LAST: Final = "9999-01-01T00:00:00Z"
 
 

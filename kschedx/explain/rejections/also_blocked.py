@@ -7,13 +7,22 @@ claim. The scheduler's own message does not mention the further causes.
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.api.deferred import ByClass, entry_for
 from kschedx.api.published import NodeNames, published
 from kschedx.api.record import Record, replace
 from kschedx.api.words import agree, all_nodes, format_count, join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes import claims, devices
-from kschedx.engine.causes.cause import Cause, FilterResult
+from kschedx.engine.causes import claims
+from kschedx.engine.causes.cause import FilterResult
+from kschedx.engine.causes.optional import (
+    DEVICE_CLAIM_BEING_DELETED,
+    DEVICE_CLAIM_CAUSE,
+    DEVICE_CLAIM_NOT_FOUND,
+    DEVICE_CLAIM_OF_ANOTHER_POD,
+    DEVICE_CLASS_NOT_FOUND,
+    REQUEST_NOT_SUPPORTED,
+)
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection
 from kschedx.explain.rejections.blockers import (
@@ -28,18 +37,18 @@ from kschedx.explain.rejections.blockers import (
 )
 from kschedx.explain.topic import Topic, TopicParagraph
 
-_STATE_ONCE_FIXED: Final[dict[type[Cause], str]] = {
+_STATE_ONCE_FIXED: Final[ByClass[str]] = {
     claims.ClaimNotFound: "exists and is bound",
     claims.EphemeralClaimPending: "exists and is bound",
     claims.ClaimOfAnotherPod: "belongs to the pod",
     claims.ClaimBeingDeleted: "is recreated",
     claims.ClaimLost: "has a volume again",
     claims.VolumeNotFound: "has a volume again",
-    devices.DeviceClaimNotFound: "exists",
-    devices.DeviceClaimBeingDeleted: "is recreated",
-    devices.DeviceClaimOfAnotherPod: "belongs to the pod",
-    devices.DeviceClassNotFound: "names a DeviceClass that exists",
-    devices.RequestNotSupported: "asks for nothing that the scheduler does not support",
+    DEVICE_CLAIM_NOT_FOUND: "exists",
+    DEVICE_CLAIM_BEING_DELETED: "is recreated",
+    DEVICE_CLAIM_OF_ANOTHER_POD: "belongs to the pod",
+    DEVICE_CLASS_NOT_FOUND: "names a DeviceClass that exists",
+    REQUEST_NOT_SUPPORTED: "asks for nothing that the scheduler does not support",
 }
 _MAX_CAUSES: Final = 3
 """The maximum number of causes to name in the message; the rest are only counted."""
@@ -182,7 +191,9 @@ def assumptions(resolved: IgnoredRejection) -> Iterator[str]:
 
 
 def _is_about_device_claim(resolved: IgnoredRejection) -> bool:
-    return any(isinstance(cause, devices.DeviceClaimCause) for cause in resolved.rejection.causes)
+    return any(
+        isinstance(cause, DEVICE_CLAIM_CAUSE.if_loaded) for cause in resolved.rejection.causes
+    )
 
 
 def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
@@ -192,7 +203,7 @@ def _assumed_states(resolved: IgnoredRejection) -> Iterator[tuple[str, str]]:
     There is one pair for each claim or plugin that is ignored.
     """
     by_claim = {
-        str(cause.facts().get("claim")): _STATE_ONCE_FIXED.get(type(cause), "is bound")
+        str(cause.facts().get("claim")): entry_for(type(cause), _STATE_ONCE_FIXED) or "is bound"
         for cause in resolved.rejection.causes
     }
     for claim in resolved.claims:

@@ -18,7 +18,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, NodeScore
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, FilterResult
-from kschedx.engine.causes.devices import TooFewDevices
+from kschedx.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.engine.causes.placement import NodeCordoned, NodesNotSatisfying, UntoleratedTaint
 from kschedx.engine.traces import AlikeNodes, NodeTrace, Traces, Verdict
 from kschedx.explain.resources.room import NodeRoom, node_usage
@@ -310,7 +310,7 @@ def _blocker(subject: str, rejections: Sequence[_Rejection], traces: Traces) -> 
 
 def _distance(cause: Cause) -> tuple[int, ...]:
     """Return a sort key for how close a node is to having the devices that the pod needs."""
-    return cause.distance() if isinstance(cause, TooFewDevices) else ()
+    return cause.distance() if isinstance(cause, TOO_FEW_DEVICES.if_loaded) else ()
 
 
 def _importance(blocker: Blocker, node_count: int) -> tuple[bool, bool, bool, int, int, str, str]:

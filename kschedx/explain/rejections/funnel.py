@@ -10,6 +10,7 @@ from functools import cache, partial
 from itertools import chain
 from typing import Final, TypeVar
 
+from kschedx.api.deferred import ByClass, inherited_entry
 from kschedx.api.record import Record, cached_property
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.home import Home
@@ -17,8 +18,9 @@ from kschedx.cluster.node_kinds import closed_control_plane
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import CONTROL_PLANE, STARTING, TEMPORARY
 from kschedx.engine.attempt import Attempt
-from kschedx.engine.causes import claims, devices, legacy, neighbours, placement, room
+from kschedx.engine.causes import claims, legacy, neighbours, placement, room
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, FilterFailed
+from kschedx.engine.causes.optional import DEVICE_CLAIM_CAUSE, RESOURCE_NOT_OFFERED, TOO_FEW_DEVICES
 from kschedx.engine.traces import AlikeNodes
 from kschedx.explain.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.fixes.node_counts import has_room_for_all
@@ -50,7 +52,7 @@ class Stage(enum.IntEnum):
         return self < Stage.STATE
 
 
-_STAGES: Final[Mapping[type[Cause], Stage]] = {
+_STAGES: Final[ByClass[Stage]] = {
     placement.NodesNotSatisfying: Stage.PINNED,
     placement.OtherNodeNamed: Stage.PINNED,
     claims.ClaimCause: Stage.VOLUMES,
@@ -62,8 +64,8 @@ _STAGES: Final[Mapping[type[Cause], Stage]] = {
     placement.FeatureNotDeclared: Stage.LABELS,
     neighbours.AffinityLabelMissing: Stage.LABELS,
     neighbours.SpreadLabelMissing: Stage.LABELS,
-    devices.DeviceClaimCause: Stage.HARDWARE,
-    devices.ResourceNotOffered: Stage.HARDWARE,
+    DEVICE_CLAIM_CAUSE: Stage.HARDWARE,
+    RESOURCE_NOT_OFFERED: Stage.HARDWARE,
     placement.UntoleratedTaint: Stage.TAINTS,
     placement.NodeCordoned: Stage.STATE,
     neighbours.NoPodToBeNear: Stage.NEIGHBOURS,
@@ -92,7 +94,7 @@ def stage_of(cause: Cause) -> Stage:
     elif isinstance(cause, placement.UntoleratedTaint):
         if cause.key.startswith(TEMPORARY) or cause.key.endswith(STARTING):
             return Stage.STATE
-    elif isinstance(cause, devices.TooFewDevices) and not all(
+    elif isinstance(cause, TOO_FEW_DEVICES.if_loaded) and not all(
         request.matching_count for request in cause.lacking
     ):
         return Stage.HARDWARE
@@ -101,7 +103,7 @@ def stage_of(cause: Cause) -> Stage:
 
 @cache
 def _stage_of_type(kind: type[Cause]) -> Stage:
-    return next(_STAGES[base] for base in kind.__mro__ if base in _STAGES)
+    return inherited_entry(kind, _STAGES)
 
 
 class NodeGroup(Record, dict=True):

@@ -1,10 +1,11 @@
 """The tables of rejections, such as "3 nodes are cordoned", and of the closest node's users."""
 
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set, Sized
+from collections.abc import Callable, Iterable, Iterator, Sequence, Set, Sized
 from functools import partial
 from typing import Any, Final, NamedTuple, Self
 
+from kschedx.api.deferred import ByClass, inherited_entry
 from kschedx.api.node import Taint
 from kschedx.api.published import Hidden, NodeNames
 from kschedx.api.quantity import show, show_shortfall
@@ -16,9 +17,15 @@ from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.units import Unit
 from kschedx.ecosystem.taints import CONTROL_PLANE, LEAVING, TROUBLES, is_startup_taint
-from kschedx.engine.causes import claims, devices, legacy, neighbours, placement, room
+from kschedx.engine.causes import claims, legacy, neighbours, placement, room
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
-from kschedx.engine.causes.devices import TooFewDevices
+from kschedx.engine.causes.optional import (
+    DEVICE_CLAIM_CAUSE,
+    DEVICES_ELSEWHERE,
+    RESOURCE_NOT_OFFERED,
+    SEARCH_TOO_LONG,
+    TOO_FEW_DEVICES,
+)
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import Blocker, is_cordon, is_cordon_taint
@@ -73,7 +80,7 @@ class ClosestNode(Record):
 
 def describe_shortfalls(blockers: Iterable[Blocker], evidence: Evidence) -> Iterator[str]:
     """Yield one line for each resource that the pod lacks, such as "n1 is short of cpu by 500m"."""
-    for cause in evidence.causes.all(TooFewDevices)[:1]:
+    for cause in evidence.causes.all(TOO_FEW_DEVICES.if_loaded)[:1]:
         yield f"the pod claims {cause.describe_requests()}"
     for blocker in blockers:
         if blocker.cause.code != InsufficientResource.code or not blocker.short_by:
@@ -225,7 +232,7 @@ def predicate(group: NodeGroup, evidence: Evidence) -> Predicate:
     """Return why the group's nodes reject the pod, for any number of nodes."""
     if group.stage is Stage.RESERVED:
         return _are("in the control plane and cordoned")
-    describe = next(_PHRASES[kind] for kind in type(group.cause).__mro__ if kind in _PHRASES)
+    describe = inherited_entry(type(group.cause), _PHRASES)
     return describe(group.cause, group, evidence)
 
 
@@ -398,7 +405,7 @@ def _storage(cause: claims.StorageExhausted, group: NodeGroup, evidence: Evidenc
     return _have(f"{amount} storage of class {cause.storage_class}")
 
 
-_PHRASES: Final[Mapping[type[Cause], Callable[[Any, NodeGroup, Evidence], Predicate]]] = {
+_PHRASES: Final[ByClass[Callable[[Any, NodeGroup, Evidence], Predicate]]] = {
     # Labels, taints and the state of nodes
     placement.NodesNotSatisfying: lambda *_: _are("excluded, as it is tied to another node"),
     placement.NodeAffinityMismatch: _labels,
@@ -456,18 +463,18 @@ _PHRASES: Final[Mapping[type[Cause], Callable[[Any, NodeGroup, Evidence], Predic
         f"{few_names(['='.join(label) for label in cause.labels])}, which its Service is tied to"
     ),
     # Devices
-    devices.TooFewDevices: lambda _, group, __: _have(
+    TOO_FEW_DEVICES: lambda _, group, __: _have(
         "no suitable devices" if group.stage is Stage.HARDWARE else "too few free devices"
     ),
-    devices.SearchTooLong: lambda *_: _have("devices that take too long to search"),
-    devices.DevicesElsewhere: lambda cause, _, evidence: _cannot(
+    SEARCH_TOO_LONG: lambda *_: _have("devices that take too long to search"),
+    DEVICES_ELSEWHERE: lambda cause, _, evidence: _cannot(
         f"reach the devices of claim {evidence.name(cause.claim)}"
         + (f", shared with {evidence.name(cause.pods[0])}" if cause.pods else "")
     ),
-    devices.DeviceClaimCause: lambda cause, _, evidence: _cannot(
+    DEVICE_CLAIM_CAUSE: lambda cause, _, evidence: _cannot(
         f"use claim {evidence.name(cause.claim)}"
     ),
-    devices.ResourceNotOffered: lambda cause, *_: _do(f"not offer {cause.resource}"),
+    RESOURCE_NOT_OFFERED: lambda cause, *_: _do(f"not offer {cause.resource}"),
     # Capacity
     room.InsufficientResource: _resource,
     room.TooManyPods: lambda *_: _have("no free pod slot"),

@@ -9,7 +9,7 @@ from kschedx.api.words import agree, few_names
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.cause import Cause
-from kschedx.engine.causes.devices import DevicesElsewhere
+from kschedx.engine.causes.optional import DEVICES_ELSEWHERE
 from kschedx.engine.causes.placement import NodeAffinityMismatch
 from kschedx.engine.causes.room import TooManyPods
 from kschedx.explain.evidence import Evidence
@@ -125,7 +125,9 @@ def _closed_with_room(covered: Collection[str], evidence: Evidence) -> Iterator[
 
 def _only_closes(cause: Cause) -> bool:
     """Return whether the cause is a label, a taint, or devices that the pod has on another node."""
-    return stage_of(cause) in (Stage.LABELS, Stage.TAINTS) or isinstance(cause, DevicesElsewhere)
+    return stage_of(cause) in (Stage.LABELS, Stage.TAINTS) or isinstance(
+        cause, DEVICES_ELSEWHERE.if_loaded
+    )
 
 
 def _is_tied_to_hosts(evidence: Evidence) -> bool:

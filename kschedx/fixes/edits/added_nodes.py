@@ -4,9 +4,9 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final, Self
 
-from kschedx.api.devices import ResourceSlice
 from kschedx.api.meta import Object
 from kschedx.api.node import Node, Taint
+from kschedx.api.optional import RESOURCE_SLICE
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, exact, show
@@ -326,7 +326,7 @@ class AddNode(Edit):
         }
 
     def _device_claims(self, words: Wording) -> Iterator[str]:
-        slices = words.cluster.snapshot.all(ResourceSlice).values()
+        slices = words.cluster.snapshot.all(RESOURCE_SLICE.if_loaded).values()
         if words.pod.spec.resource_claims and any(s.spec.node_name == self.like for s in slices):
             yield f"devices like those of {self.like}"
 

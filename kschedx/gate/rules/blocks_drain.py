@@ -111,7 +111,7 @@ class BlocksDrain(CheckRule):
         Upstream: pkg/controller/disruption/disruption.go getExpectedScale (v1.35.4).
         """
         budgets = applied.with_non_workloads.all(PodDisruptionBudget)
-        index = BudgetIndex(budgets, ())
+        index = BudgetIndex(budgets)
         in_manifests = applied.manifest_budgets
         hooks = applied.delivery.manifests.hooks
         items = {target.shown: target.item for target in applied.targets}
@@ -233,7 +233,7 @@ def _budgets(applied: Applied, suspected: Collection[ObjectName]) -> dict[str, _
     These are the budgets in the manifests, and those that cover a workload which the manifests
     change, or which is `suspected`.
     """
-    index = BudgetIndex(applied.with_non_workloads.all(PodDisruptionBudget), ())
+    index = BudgetIndex(applied.with_non_workloads.all(PodDisruptionBudget))
     targets = {target.owner: target for target in applied.targets}
     items = [target.item for target in applied.targets]
     items += [
@@ -284,7 +284,7 @@ class _Drains:
         """
         state = self._applied.control_plane.initial_state(self._applied.after)
         index, spec = state.budgets, budget.item.spec
-        pods = [state.store.pods[key] for key in index.pods.get(key_of(budget.item), ())]
+        pods = state.covered_pods(key_of(budget.item))
         pods = [live for live in pods if live.node and live.active]
         nodes = self._applied.world.cluster.nodes  # a pod can outlive its node
         healthy = sum(live.ready for live in pods)

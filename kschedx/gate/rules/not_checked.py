@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
 from kschedx.api.record import replace
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
@@ -23,9 +23,12 @@ from kschedx.gate.new_pods import NewPods
 from kschedx.gate.refusals import refused_fields
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.gate.targets import CHANGED, CheckTarget
-from kschedx.gate.volcano_jobs import JobOutcome
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.admission.admit import Admission
+
+if TYPE_CHECKING:
+    from kschedx.gate.volcano_jobs import JobOutcome
+
 
 _CREATED_BY_OPERATOR: Final = "only an operator knows the pods of a custom resource"
 _NOT_EXPANDED: Final = {"ApplicationSet": "the Applications that it generates are not rendered"}

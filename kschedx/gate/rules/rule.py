@@ -7,7 +7,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from enum import IntEnum, auto
 from typing import TYPE_CHECKING, ClassVar
 
-from kschedx.api.kueue import QUEUE_LABEL, LocalQueue
+from kschedx.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.api.record import Record, cached_property
 from kschedx.cluster.references import ObjectName
 from kschedx.gate.api_versions import RemovedVersion, removed_versions
@@ -17,11 +17,11 @@ from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.new_pods import NewPods
 from kschedx.gate.next_rollout import NextRolloutProblem, next_rollout_problems
 from kschedx.gate.rollouts import RolloutProblem, Simulate, rollout_problems
-from kschedx.gate.volcano_jobs import JobOutcome, schedule_new_jobs
 from kschedx.snapshot.kinds import KUEUE
 
 if TYPE_CHECKING:
     from kschedx.gate.kueue_jobs import KueueJobs
+    from kschedx.gate.volcano_jobs import JobOutcome
 
 
 class RuleScope(IntEnum):
@@ -109,16 +109,24 @@ class CheckContext(Record, dict=True):
 
     @cached_property
     def volcano_jobs(self) -> Sequence[JobOutcome]:
-        return schedule_new_jobs(self.applied)
+        if not (jobs := self.applied.delivery.manifests.new_volcano_jobs(self.applied.before)):
+            return ()
+        from kschedx.gate.volcano_jobs import schedule_new_jobs
+
+        return schedule_new_jobs(jobs, self.applied)
 
     @cached_property
     def kueue(self) -> KueueJobs | None:
         """Kueue's decisions about the workloads; None if nothing shows that Kueue has a part."""
         applied = self.applied
-        unread = not applied.before.read(LocalQueue)  # Kueue's webhook may then suspend it
+        unread = not applied.before.read(
+            LOCAL_QUEUE.if_loaded
+        )  # Kueue's webhook may then suspend it
         items = (t.workload for t in applied.targets if t.workload)
         labelled = any(QUEUE_LABEL in w.metadata.labels and (unread or w.suspended) for w in items)
-        if not labelled and not any(applied.with_non_workloads.all(kind.type) for kind in KUEUE):
+        if not labelled and not any(
+            applied.with_non_workloads.all(kind.type_if_loaded) for kind in KUEUE
+        ):
             return None
         from kschedx.gate.kueue_jobs import replay_kueue_jobs
 

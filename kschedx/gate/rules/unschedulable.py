@@ -1,6 +1,9 @@
 """The rule unschedulable: replicas that no node can take."""
 
+from __future__ import annotations
+
 from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
 from kschedx.api.record import replace
 from kschedx.api.similar import nearest_first
@@ -12,8 +15,10 @@ from kschedx.gate.applied import Applied
 from kschedx.gate.findings import Finding, Severity
 from kschedx.gate.new_pods import NewPods
 from kschedx.gate.rules.rule import CheckContext, CheckRule, RuleScope
-from kschedx.gate.volcano_jobs import JobOutcome
 from kschedx.simulate import kubelet
+
+if TYPE_CHECKING:
+    from kschedx.gate.volcano_jobs import JobOutcome
 
 
 class Unschedulable(CheckRule):

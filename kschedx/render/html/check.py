@@ -23,7 +23,7 @@ def render_check(report: CheckReport, source: str) -> str:
     return page(
         Card(
             verdict=report.message,
-            tone=Tone(tones.of_report(report)),
+            tone=Tone(tones.of_check(report)),
             basis=(f"Checked with {report.scheduler_name}.", *cut_short),
         ),
         *map(_problem, report.problems[:_MAX_ROWS]),

@@ -33,7 +33,7 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
     includes all notes. If there are no findings, only the summary and what it does not cover are
     written, unless `verbose` or --details is set.
     """
-    page, tone = Page(style), tones.of_report(report)
+    page, tone = Page(style), tones.of_check(report)
     everything = verbose or style.details
     if not report.findings and not everything:
         _write_clean_pass(page, report, tone)

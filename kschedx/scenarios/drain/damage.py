@@ -32,7 +32,7 @@ def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> Drain
     if blockers is None or blockers.unblocked is None or not run.stopped_at:
         return run.end_state
     initial, later = blockers.stuck.world.initial, describe(blockers.unblocked).end_state
-    keys = blockers.pods.keys() & initial.budgets.pods.keys()
+    keys = set(filter(initial.covered_keys, blockers.pods))
     pods = (live for key in keys for live in initial.covered_pods(key))
     covered = {str(initial.store.workload_of(live)) for live in pods}
     has_room = all(never_leaves(blockers.stuck, each) for each in blockers.pods.values())

@@ -339,9 +339,7 @@ class _DrainProblem(FixProblem[DrainTrial]):
             judged = []  # the last resort states its downtime
         initial = self.stuck.world.initial
         keys = {key for each in (*self.blocking, *self.stuck.blocked) for key in each.budgets}
-        pods = (
-            live for key in keys & initial.budgets.pods.keys() for live in initial.covered_pods(key)
-        )
+        pods = (live for key in keys for live in initial.covered_pods(key))
         covered = self.protected | {str(initial.store.workload_of(live)) for live in pods}
         words = Wording(pod, cluster, "")
         for edit in trial.edits:

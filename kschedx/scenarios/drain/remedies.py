@@ -403,7 +403,7 @@ class Remedies(Record):
         for key, managed in self._writers():
             rules, budget = managed.rules, plan.snapshot.get(PodDisruptionBudget, key)
             if rules.max_unavailable and budget and simulated.never_allows(key, self.blocked.pod):
-                pods = len(self.world.initial.budgets.pods[key])
+                pods = len(self.world.initial.covered_keys(key))
                 spec = replace(budget.spec, min_available=pods - 1, max_unavailable=None)
                 snapshot = plan.snapshot.with_objects([replace(budget, spec=spec)])
                 edit = SetOperatorField(*_place(managed), rules.max_unavailable, 1)

@@ -248,7 +248,9 @@ def _never_evicted(stuck: SimulatedMaintenance) -> Iterator[tuple[str, Unevicted
     """Yield the budgets that never allow an eviction, each with a pod that the drain must evict."""
     world, plan = stuck.world, stuck.maintenance
     nodes = set(plan.nodes)
-    for key in sorted(world.initial.budgets.pods):
+    for key in filter(
+        world.initial.covered_keys, sorted(world.initial.snapshot.all(PodDisruptionBudget))
+    ):
         pods = world.initial.covered_pods(key)
         leave = (each for each in pods if each.node in nodes and each.ready)
         live = next((each for each in leave if not is_skipped(world, each, plan.options)), None)

@@ -4,11 +4,13 @@ Upstream: pkg/scheduler/schedule_one.go (v1.35.4), schedulePod, findNodesThatFit
 Differences: all nodes are checked; if several nodes have the best score, all are reported.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
-from typing import Final
+from typing import TYPE_CHECKING, Final
 
-from kschedx.api.devices import DeviceClass, ResourceClaim
+from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import Accounting
@@ -30,7 +32,7 @@ from kschedx.schedulers.kube.configuration import (
 )
 from kschedx.schedulers.kube.decision_cache import DecisionCache
 from kschedx.schedulers.kube.filtering import Filters, assume_resolved
-from kschedx.schedulers.kube.preemption import post_filter_message, preempt
+from kschedx.schedulers.kube.preemption import post_filter_message, preempt, with_unhelpful_nodes
 from kschedx.schedulers.kube.profile import (
     DYNAMIC_RESOURCES,
     Profile,
@@ -40,6 +42,10 @@ from kschedx.schedulers.kube.profile import (
 from kschedx.schedulers.kube.queue import SchedulingQueue
 from kschedx.schedulers.kube.scoring import nodes_sought, score_nodes
 from kschedx.schedulers.kube.wording import NO_NODES, fit_error, text_of, texts_of
+
+if TYPE_CHECKING:
+    from kschedx.api.devices import ResourceClaim
+
 
 _DEVICES_GATE: Final = "DynamicResourceAllocation"
 _GATED_CLAIMS: Final = f"{DYNAMIC_RESOURCES} (needs --feature-gate {_DEVICES_GATE}=true)"
@@ -150,7 +156,7 @@ class KubeScheduler(PodByPodScheduler):
     def device_claims(
         self, pod: PodView, cluster: ClusterView, node: str
     ) -> Iterable[ResourceClaim]:
-        if not pod.pod.spec.resource_claims and not cluster.snapshot.all(DeviceClass):
+        if not pod.pod.spec.resource_claims and not cluster.snapshot.all(DEVICE_CLASS.if_loaded):
             return ()
         view = cluster.nodes[node]
         try:
@@ -164,8 +170,17 @@ class KubeScheduler(PodByPodScheduler):
 
         return claims_once_bound(pod.pod, rules.devices, view)
 
+    def place(self, pod: PodView, cluster: ClusterView, *, dry_runs: bool = False) -> Attempt:
+        return self._try(pod, cluster, every_rule=False, dry_runs=dry_runs, all_nodes=False)
+
     def _try(
-        self, pod: PodView, cluster: ClusterView, *, every_rule: bool, dry_runs: bool
+        self,
+        pod: PodView,
+        cluster: ClusterView,
+        *,
+        every_rule: bool,
+        dry_runs: bool,
+        all_nodes: bool = True,
     ) -> Attempt:
         attempt = Attempt(pod, self.name, self.retry, node_count=len(cluster.nodes))
         held = self.hold_verdict(pod, cluster)
@@ -183,7 +198,9 @@ class KubeScheduler(PodByPodScheduler):
         if not cluster.nodes:
             return replace(attempt, message=NO_NODES)
         try:
-            return self._cycle(attempt, profile, cluster, every_rule=every_rule, dry_runs=dry_runs)
+            return self._cycle(
+                attempt, cluster, every_rule=every_rule, dry_runs=dry_runs, all_nodes=all_nodes
+            )
         except CycleError as error:
             text = str(error)
             return replace(attempt, error=text, message=text, error_cause=error.cause)
@@ -191,11 +208,11 @@ class KubeScheduler(PodByPodScheduler):
     def _cycle(
         self,
         attempt: Attempt,
-        profile: Profile,
         cluster: ClusterView,
         *,
         every_rule: bool,
         dry_runs: bool,
+        all_nodes: bool,
     ) -> Attempt:
         pod = attempt.pod
         filters = self.rules(pod, cluster)
@@ -206,7 +223,8 @@ class KubeScheduler(PodByPodScheduler):
             narrowed_by=filters.narrowed_by,
         )
         if attempt.prefilter is not None:
-            return self._finish_unschedulable(attempt, filters, preempt(filters, cluster, {}))
+            hopeless = with_unhelpful_nodes(preempt(filters, cluster, {}), cluster)
+            return self._finish_unschedulable(attempt, filters, hopeless)
         # The nominated node is tried first, even if PreFilters exclude it.
         nominated = cluster.nodes.get(pod.pod.status.nominated_node_name)
         if (
@@ -215,11 +233,14 @@ class KubeScheduler(PodByPodScheduler):
         ):
             attempt = replace(attempt, winners=(nominated.name,), by_nomination=True)
             return self._with_other_nodes(attempt, filters, cluster, every_rule=every_rule)
-        traces = filters.traces(cluster, every=every_rule)
+        if all_nodes:
+            traces = filters.traces(cluster, every=every_rule)
+        else:
+            traces = filters.traces_for_placing(cluster, may_evict=dry_runs)
         attempt = replace(attempt, traces=traces)
         nominated_trace = filters.trace(nominated, every=False) if nominated is not None else None
         if attempt.feasible:
-            return self._score(attempt, profile, cluster)
+            return self._score(attempt, filters.profile, cluster)
         if attempt.outcome is FilterResult.NOT_CHECKED:
             return attempt
         narrowed_by = attempt.narrowed_by
@@ -235,6 +256,7 @@ class KubeScheduler(PodByPodScheduler):
         result: Preemption | None = None
         if dry_runs:
             result = preempt(filters, cluster, outcomes)
+            result = with_unhelpful_nodes(result, cluster) if all_nodes else result
             if filters.devices is not None:
                 given_back = filters.devices.claims_to_free(pod, traces.values())
                 result = replace(result, claims_to_deallocate=given_back)

@@ -6,11 +6,11 @@ check that cached decisions equal those of KubeScheduler.session.
 
 from __future__ import annotations
 
-import math
 from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
-from typing import Final
+from typing import Final, Self
 
+from kschedx.api.overlay import changed_keys
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, replace
 from kschedx.api.work import Units, charge
@@ -28,7 +28,6 @@ from kschedx.schedulers.kube.preemption import ineligible_cause, preempt
 from kschedx.schedulers.kube.profile import Profile
 from kschedx.schedulers.kube.rejections import (
     MAX_CACHED_VIEWS,
-    Changes,
     Nominated,
     Prepare,
     Rejections,
@@ -36,7 +35,7 @@ from kschedx.schedulers.kube.rejections import (
 from kschedx.schedulers.kube.scoring import score_nodes
 from kschedx.snapshot.snapshot import Snapshot
 
-_SLICE: Final = 32
+_Nodes = Mapping[str, NodeView]
 _MAX_CACHED_RESULTS: Final = 500_000
 """The limit for the results of leading node filters, of which each kind of pod has one per node."""
 
@@ -44,18 +43,10 @@ _MAX_CACHED_RESULTS: Final = 500_000
 class _State(Record):
     """The parts of the cluster state that a scheduling decision depends on."""
 
-    nodes: list[NodeView]
+    nodes: _Nodes
     snapshot: Snapshot
     nominated: Nominated
     anti_affinities: frozenset[AffinityTerms]
-    lowest_priority: float
-
-    def same(self, other: _State) -> bool:
-        return (
-            self.snapshot is other.snapshot
-            and self.nodes == other.nodes
-            and self.nominated == other.nominated
-        )
 
 
 class _OwnNode(Record):
@@ -73,46 +64,22 @@ class _OwnNode(Record):
 
 
 class _Differences:
-    """A cache of which nodes differ between two lists of nodes.
+    """A cache of which nodes differ between two views.
 
     After a change to the cluster, every waiting pod needs the same comparison.
     """
 
     def __init__(self) -> None:
-        self._new: Sequence[NodeView] = ()
-        self._found: dict[int, tuple[Sequence[NodeView], Changes]] = {}
-        """The changed nodes, keyed by the id() of the old node list.
+        self._new: _Nodes = {}
+        self._found: dict[int, tuple[_Nodes, list[str]]] = {}
+        """The names by the id() of the old nodes, which are kept so that no id is reused."""
 
-        Each entry also holds the old list, so that Python cannot reuse its id.
-        """
-
-    def between(self, old: Sequence[NodeView], new: Sequence[NodeView]) -> Changes:
+    def between(self, old: _Nodes, new: _Nodes) -> list[str]:
         if self._new is not new:
-            self._new, self._found = new, {id(new): (new, ((), ()))}
-        known = self._found.get(id(old))
-        if known is None:
-            if len(old) == len(new):
-                places = _changed_indexes(old, new)
-                changes = [old[at] for at in places], [new[at] for at in places]
-            else:
-                both = set(old).intersection(new)
-                changes = [n for n in old if n not in both], [n for n in new if n not in both]
-            known = self._found[id(old)] = old, changes
-        return known[1]
-
-
-def _changed_indexes(old: Sequence[NodeView], new: Sequence[NodeView]) -> list[int]:
-    """Return the indexes at which two node lists differ.
-
-    Few nodes differ, and comparing slices is faster than comparing single items.
-    """
-    return [
-        at
-        for start in range(0, len(old), _SLICE)
-        if old[start : start + _SLICE] != new[start : start + _SLICE]
-        for at in range(start, min(start + _SLICE, len(old)))
-        if old[at] is not new[at]
-    ]
+            self._new, self._found = new, {}
+        if id(old) not in self._found:
+            self._found[id(old)] = old, changed_keys(old, new)
+        return self._found[id(old)][1]
 
 
 class _Shape:
@@ -145,7 +112,6 @@ class DecisionCache(Decisions):
         super().__init__(scheduler)
         self._prepare = filters
         self._profiles = profiles
-        self._unique_labels: dict[str, bool] = {}
         self._shape_of: dict[PodView, _Shape] = {}
         self._shapes: dict[str, _Shape] = defaultdict(_Shape)
         self._rejections: dict[Hashable, Rejections | None] = {}
@@ -155,7 +121,12 @@ class DecisionCache(Decisions):
         """The filters of nominated pods for the present nodes and snapshot, by `siblings`."""
         self._differences = _Differences()
         self._cluster: ClusterView | None = None
-        self._state = _State([], Snapshot(), {}, frozenset(), math.inf)
+        self._state = _State({}, Snapshot(), {}, frozenset())
+
+    def without_ties(self) -> Self:
+        other = super().without_ties()  # it shares the results of filters and dry runs
+        other._shape_of, other._shapes, other._prepared = {}, defaultdict(_Shape), {}
+        return other
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         return {pod.key: self.decide(pod, cluster) for pod in pods}
@@ -177,25 +148,25 @@ class DecisionCache(Decisions):
             or old.anti_affinities is not new.anti_affinities
         ):
             shape.topology_keys = self._topology_keys(pod, cluster)
-        if old is None or not old.same(new):
+        if old is None or not self._is_current(old):
             shape.decision = self._decide(pod, cluster, shape)
         shape.state = new
         return shape.decision
 
+    def _is_current(self, old: _State) -> bool:
+        return (
+            old.snapshot is self._state.snapshot
+            and not self._differences.between(old.nodes, self._state.nodes)
+            and old.nominated == self._state.nominated
+        )
+
     def _set_cluster(self, cluster: ClusterView) -> None:
-        nodes, lowest = self._state.nodes, self._state.lowest_priority
-        if self._cluster is None or self._cluster.nodes is not cluster.nodes:
-            nodes = list(cluster.nodes.values())
-            before, after = self._differences.between(self._state.nodes, nodes)
-            if [node.labels for node in before] != [node.labels for node in after]:
-                self._unique_labels.clear()
-            old, new = _lowest_priority(before), _lowest_priority(after)
-            lowest = _lowest_priority(nodes) if old == lowest < new else min(lowest, new)
+        nodes = cluster.nodes
         if nodes is not self._state.nodes or cluster.snapshot is not self._state.snapshot:
             self._prepared.clear()
         self._cluster = cluster
         self._state = _State(
-            nodes, cluster.snapshot, cluster.nominated, cluster.required_anti_affinities, lowest
+            nodes, cluster.snapshot, cluster.nominated, cluster.required_anti_affinities
         )
 
     def _topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
@@ -211,17 +182,9 @@ class DecisionCache(Decisions):
             keys |= more
         return keys
 
-    def _is_unique(self, label: str) -> bool:
-        if label not in self._unique_labels:
-            values = [node.labels[label] for node in self._state.nodes if label in node.labels]
-            self._unique_labels[label] = len(set(values)) == len(values)
-        return self._unique_labels[label]
-
     def _decide(self, pod: PodView, cluster: ClusterView, shape: _Shape) -> Decision:
         if pod.is_nominated and is_one_per_node(pod.pod):
             return self._decide_for_nominated_daemon(pod, cluster, shape)
-        # A nominated pod loses its node if preemption finds nobody to evict.
-        dry_runs = pod.is_nominated or self._state.lowest_priority < pod.priority
         charge(Units.POD_DECIDED)
         cached = self._update_rejections(pod, cluster, shape)
         rejections = cached or self._rejections_beyond_node(pod, cluster, shape)
@@ -229,13 +192,15 @@ class DecisionCache(Decisions):
         if rejections is not None and not rejections.fits:
             decision = (
                 self._preempt(pod, cluster, rejections)
-                if dry_runs
+                if _needs_dry_runs(pod, cluster)
                 else rejections.unschedulable_decision()
             )
         elif rejections is not None and not rejections.not_checked:
             decision = self._place(pod, cluster, rejections)
         return decision or decision_of(
-            self.scheduler.attempt(pod, cluster, every_rule=False, dry_runs=dry_runs)
+            self.scheduler.attempt(
+                pod, cluster, every_rule=False, dry_runs=_needs_dry_runs(pod, cluster)
+            )
         )
 
     def _decide_for_nominated_daemon(
@@ -264,7 +229,7 @@ class DecisionCache(Decisions):
         only on the pod, that node and the pods nominated to it.
         """
         keys = shape.topology_keys
-        if keys is None or not all(map(self._is_unique, keys)):
+        if keys is None or not all(cluster.cached_for_nodes(_is_unique, key) for key in keys):
             return None
         shape.spec = shape.spec or repr((pod.namespace, pod.pod.spec))
         spec = (shape.spec, _selecting(pod, cluster)) if keys else shape.spec
@@ -274,7 +239,7 @@ class DecisionCache(Decisions):
             known, nodes = self._rejections[spec], self._state.nodes
             if known is not None:
                 changes = self._differences.between(known.nodes, nodes)
-                known.update(pod, cluster, nodes, changes)
+                known.update(pod, cluster, changes)
         except CycleError:
             known = self._rejections[spec] = None
         return known
@@ -315,7 +280,7 @@ class DecisionCache(Decisions):
                 if len(self._leading) * len(nodes) > _MAX_CACHED_RESULTS:
                     self._leading.clear()
                 known = self._leading[key] = Rejections(leading, cluster, None)
-            known.update(pod, cluster, nodes, self._differences.between(known.nodes, nodes))
+            known.update(pod, cluster, self._differences.between(known.nodes, nodes))
             return known.completed_by(filters, cluster)
         except CycleError:
             return None
@@ -335,9 +300,9 @@ class DecisionCache(Decisions):
     def _preempt(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision:
         dry_runs = rejections.dry_runs
         if dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget)):
-            rejections.with_preemption = None
-        if rejections.with_preemption is not None and not pod.is_nominated:
-            return rejections.with_preemption
+            rejections.with_preemption = {}
+        if self.with_ties in rejections.with_preemption and not pod.is_nominated:
+            return rejections.with_preemption[self.with_ties]
         outcomes = rejections.outcomes
         charge(Units.NODE_OR_POD_PASSED * len(outcomes))
         tried = {} if ineligible_cause(pod, cluster, outcomes) else outcomes
@@ -350,7 +315,7 @@ class DecisionCache(Decisions):
             preemption=result,
             unknown_reason=result.error or result.unknown_reason,
         )
-        rejections.with_preemption = None if pod.is_nominated else decision
+        rejections.with_preemption = {} if pod.is_nominated else {self.with_ties: decision}
         return decision
 
     def _place(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision | None:
@@ -392,5 +357,16 @@ def _selecting(pod: PodView, cluster: ClusterView) -> Hashable:
     return frozenset(terms), frozenset(cluster.namespace_labels(pod.namespace).items())
 
 
-def _lowest_priority(nodes: Sequence[NodeView]) -> float:
-    return min([node.lowest_priority for node in nodes], default=math.inf)
+def _needs_dry_runs(pod: PodView, cluster: ClusterView) -> bool:
+    # A nominated pod loses its node if preemption finds nobody to evict.
+    return pod.is_nominated or any(each < pod.priority for each in cluster.by_lowest_priority)
+
+
+def _is_unique(cluster: ClusterView, label: str) -> bool:
+    """Return whether no two nodes have the same value of a label."""
+    groups = cluster.grouped(_value_of, label)
+    return len(groups) - (None in groups) == len(cluster.nodes) - len(groups.get(None, ()))
+
+
+def _value_of(label: str, node: NodeView) -> tuple[str | None]:
+    return (node.labels.get(label),)

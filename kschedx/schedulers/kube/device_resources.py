@@ -6,14 +6,19 @@ node reports it, and as unknown otherwise. Version 1.34 with the alpha feature g
 treated like 1.35.
 """
 
-from collections.abc import Iterable, Mapping
-from typing import Final
+from __future__ import annotations
 
-from kschedx.api.devices import IMPLICIT_PREFIX, DeviceClass
+from collections.abc import Iterable, Mapping
+from typing import TYPE_CHECKING, Final
+
+from kschedx.api.optional import DEVICE_CLASS, IMPLICIT_PREFIX
 from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.views import ClusterView
+
+if TYPE_CHECKING:
+    from kschedx.api.devices import DeviceClass
 
 
 def is_served(resource: str) -> bool:
@@ -27,7 +32,7 @@ def serving_classes(cluster: ClusterView) -> Mapping[str, DeviceClass]:
     If several classes provide a resource, the newest one wins. Ties go to the first by name.
     """
     found: dict[str, DeviceClass] = {}
-    classes = cluster.snapshot.all(DeviceClass).values()
+    classes = cluster.snapshot.all(DEVICE_CLASS.if_loaded).values()
     by_name = sorted(classes, key=lambda item: item.name, reverse=True)
     for item in sorted(by_name, key=lambda item: item.metadata.creation_timestamp or ""):
         found[IMPLICIT_PREFIX + item.name] = item
@@ -63,7 +68,7 @@ def device_resources(
     names = {name for name, amount in requests if amount > 0 and is_served(name)}
     if not names:
         return NO_DEVICES
-    if cluster.snapshot.read(DeviceClass):
+    if cluster.snapshot.read(DEVICE_CLASS.if_loaded):
         return DeviceResources(backed=frozenset(names & serving_classes(cluster).keys()))
     return DeviceResources(
         unknown=frozenset(

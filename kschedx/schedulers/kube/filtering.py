@@ -8,7 +8,7 @@ scheduler checks no node, and so does not show which nodes would reject the pod 
 from __future__ import annotations
 
 import copy
-from collections.abc import Collection, Hashable, Iterable
+from collections.abc import Collection, Hashable, Iterable, Mapping
 from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
@@ -23,7 +23,7 @@ from kschedx.engine.causes.cause import Cause, FilterResult, NotModelled
 from kschedx.engine.causes.placement import NodesNotSatisfying
 from kschedx.engine.plugin import SKIP, CycleError, FilterPlugin, NodeFilter, Prepared
 from kschedx.engine.rules import HypotheticalRules, IgnoredRejection, without_claims
-from kschedx.engine.traces import Verdict
+from kschedx.engine.traces import Traces, Verdict
 from kschedx.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, Profile
 from kschedx.schedulers.kube.wording import WITHOUT_PREFILTER
@@ -31,6 +31,9 @@ from kschedx.schedulers.shared.plugin_rules import PluginRules
 
 if TYPE_CHECKING:
     from kschedx.schedulers.kube.devices.pod_devices import PodDevices
+
+ClosedNodes = tuple[NodeView, Collection[str]]
+"""Nodes that reject a pod for the same reason, as (one of them, the names of all)."""
 
 
 class _Unprepared(FilterPlugin):
@@ -117,19 +120,56 @@ class Filters(PluginRules):
 
     def lacks_room_beside(self, other: PodView, node: NodeView) -> bool:
         """Return True if a sum shows that the pod does not fit once `other` is on the node."""
+        if lacks := bool(self.shortfalls(node, other.requests)):
+            charge(Units.NODE_FILTERED)
+        return lacks
+
+    def shortfalls(self, node: NodeView, more: Mapping[str, int]) -> list[tuple[str, int]]:
+        """Return how much of each resource the pod surely lacks once others request `more`."""
+        found = []
         for name, amount in self._requests:
             total = node.allocatable.get(name, 0)
-            free = total - node.requested.get(name, 0) - other.requests.get(name, 0)
-            if total > 0 and free < amount and free == wrap_int64(free):
-                charge(Units.NODE_FILTERED)
-                return True
-        return False
+            free = total - node.requested.get(name, 0) - more.get(name, 0)
+            if total > 0 and free < amount and (free >= 0 or free == wrap_int64(free)):
+                found.append((name, amount - free))
+        return found
 
     def key(self) -> Hashable:
         """Return a key that is equal for filters with the same results, but for nominated pods."""
         pairs = zip(self.plugins, self.states, strict=True)
         states = tuple([(plugin.name, plugin.state_key(state)) for plugin, state in pairs])
         return self.pod.pod.spec.scheduler_name, self.pod.priority, states
+
+    def split_nodes(self, cluster: ClusterView) -> tuple[set[str], list[ClosedNodes]]:
+        """Return the nodes that the first filters leave, and those they reject whatever runs there.
+
+        These filters read only taints, cordons and labels, so one node answers for all its like.
+        """
+        first, labels = [], set[str]()
+        for plugin, state in zip(self.plugins, self.states, strict=True):
+            if (more := plugin.deciding_labels(state)) is None:
+                break
+            first.append((plugin, state))
+            labels |= more
+        left, closed = set[str](), list[ClosedNodes]()
+        for node, names in cluster.alike(labels):
+            charge(Units.NODE_OR_POD_PASSED)
+            if any(tuple(plugin.filter(state, node)) for plugin, state in first):
+                closed.append((node, names))
+            else:
+                left |= names
+        return left, closed
+
+    def traces_for_placing(self, cluster: ClusterView, *, may_evict: bool) -> Traces:
+        """Run the filters only on the nodes that the pod may get."""
+        if self.narrowed_to is not None:
+            return self.traces(cluster, every=False)
+        names: Collection[str] = self.split_nodes(cluster)[0]
+        charge(Units.NODE_OR_POD_PASSED * len(names))
+        if not may_evict:
+            names = [name for name in names if not self.shortfalls(cluster.nodes[name], {})]
+        ordered = cluster.in_order(names)
+        return Traces.of({name: self.trace(cluster.nodes[name], every=False) for name in ordered})
 
     def leading_node_filters(self) -> Filters:
         """Return only the first filters, up to one that reads more than the pod and the node."""

@@ -10,24 +10,23 @@ from itertools import filterfalse
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import cached_property, replace
+from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.work import Units, charge
-from kschedx.cluster.budgets import ParsedBudget, by_namespace
+from kschedx.cluster.budgets import by_namespace
 from kschedx.cluster.clock import start_seconds
-from kschedx.cluster.label_index import LabelIndex
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate, Preemption
 from kschedx.engine.candidates import COMMON_CRITERIA, best_candidates, unchecked_rules, with_rank
 from kschedx.engine.causes.cause import UNSCHEDULABLE, FilterFailed, FilterResult
-from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.traces import NodeTrace
 from kschedx.schedulers.kube.filtering import Filters
 from kschedx.schedulers.kube.profile import DYNAMIC_RESOURCES, PREEMPTION, Profile
 from kschedx.schedulers.kube.wording import fit_error, texts_of
+from kschedx.snapshot.snapshot import Snapshot
 
 NEVER: Final = "preemptionPolicy=Never"
 TERMINATING: Final = "a terminating pod on the nominated node"
@@ -63,7 +62,7 @@ def _equally_important(
 class DryRunBudgets:
     """PodDisruptionBudgets, counted the way a preemption dry run counts them."""
 
-    def __init__(self, budgets: Iterable[PodDisruptionBudget], release: Release) -> None:
+    def __init__(self, snapshot: Snapshot, release: Release) -> None:
         self.first_violation_only = release.since(37)
         """Whether a victim stops counting against further PodDisruptionBudgets after one.
 
@@ -75,15 +74,7 @@ class DryRunBudgets:
         Preemption works this way before Kubernetes 1.38. A budget with an empty selector then
         covers no pod, and a pod without labels has no budget.
         """
-        self._budgets = tuple(budgets)
-
-    @cached_property
-    def _by_namespace(self) -> dict[str, LabelIndex[ParsedBudget]]:
-        """The PodDisruptionBudgets of each namespace, indexed by their selectors' labels.
-
-        The index is built on first use, because preemption needs it only if it finds victims.
-        """
-        return by_namespace(self._budgets)
+        self._by_namespace = by_namespace(snapshot.all(PodDisruptionBudget))
 
     def violations(self, pods: Sequence[PodView]) -> dict[str, tuple[str, ...]]:
         """Return the budgets that each pod's eviction would violate, by pod key.
@@ -94,7 +85,7 @@ class DryRunBudgets:
         left: dict[str, int] = {}
         violated: dict[str, tuple[str, ...]] = {}
         for pod in pods:
-            budgets = self._by_namespace.get(pod.namespace)
+            budgets = self._by_namespace[pod.namespace]
             if budgets is None or (self.labels_needed and not pod.labels):
                 continue
             broken: list[str] = []
@@ -222,11 +213,11 @@ def _may_outrank(best: Candidate, start: float, filters: Filters, node: NodeView
     pods = node.least_important if node.lowest_priority == highest else ()
     if len(pods) >= count and node.least_important_starts[-count] > start:
         return True
-    for cause in filters.trace_or_failure(filters.states, node, every=False).causes:
-        if isinstance(cause, InsufficientResource):
-            sizes = sorted([pod.requests.get(cause.resource, 0) for pod in pods], reverse=True)
-            if cause.used - sum(sizes[: count - 1]) + cause.requested > cause.allocatable:
-                return False
+    charge(Units.NODE_OR_POD_PASSED * len(pods))
+    for name, lack in filters.shortfalls(node, {}):
+        sizes = sorted([pod.requests.get(name, 0) for pod in pods], reverse=True)
+        if sum(sizes[: count - 1]) < lack:
+            return False
     return True
 
 
@@ -255,8 +246,8 @@ def preempt(
             enabled=PREEMPTION in profile.post_filter,
             undecided_by=profile.unmodelled_post_filters,
         )
-    budgets = DryRunBudgets(cluster.snapshot.all(PodDisruptionBudget).values(), profile.release)
-    potential = [name for name in cluster.nodes if outcomes.get(name) is UNSCHEDULABLE]
+    budgets = DryRunBudgets(cluster.snapshot, profile.release)
+    potential = cluster.in_order([name for name in outcomes if outcomes[name] is UNSCHEDULABLE])
     candidates: dict[str, Candidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []
@@ -275,7 +266,6 @@ def preempt(
         else:
             still_rejected[name] = result
     best_nodes, decided_by = best_candidates(candidates, CRITERIA)
-    tried = set(potential)
     unchecked = {rule for candidate in candidates.values() for rule in candidate.not_checked}
     plugins = (
         profile.unmodelled_preemption_plugins if candidates else profile.unmodelled_post_filters
@@ -290,7 +280,6 @@ def preempt(
         candidates=candidates,
         still_rejected=still_rejected,
         no_victims=tuple(no_victims),
-        not_helpful=tuple(filterfalse(tried.__contains__, cluster.nodes)),
         best=best_nodes,
         decided_by=decided_by,
         enabled=enabled,
@@ -299,6 +288,12 @@ def preempt(
         stays_nominated=bool(failures),
         failures=failures,
     )
+
+
+def with_unhelpful_nodes(result: Preemption, cluster: ClusterView) -> Preemption:
+    """Add the nodes that were not tried. Only explanations need them."""
+    others = filterfalse(set(result.tried_nodes).__contains__, cluster.nodes)
+    return replace(result, not_helpful=tuple(others)) if result.eligible else result
 
 
 def candidates_sought(profile: Profile, potential: int) -> int:

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import copy
 from collections import Counter
-from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Final
 
+from kschedx.api.overlay import changed_keys
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.work import Units, charge
 from kschedx.cluster.node_view import NodeView
@@ -36,8 +37,6 @@ MAX_CACHED_VIEWS: Final = 2048
 
 The limit for the whole cache is this number plus the current number of waiting pods or nodes.
 """
-Changes = tuple[Sequence[NodeView], Sequence[NodeView]]
-"""The nodes that have changed, as (NodeViews before the change, NodeViews after it)."""
 
 
 class Rejections:
@@ -57,7 +56,7 @@ class Rejections:
         """Prepares the filters again; set only if their state holds the nodes' pods."""
         self.dry_runs = _DryRuns()
         self._dry_runs_with = lru_cache(_MAX_CACHED_STATES)(lambda key: _DryRuns())
-        self.nodes: Sequence[NodeView] = ()
+        self.nodes = cluster.nodes
         self.fits: set[str] = set()
         self.not_checked: set[str] = set()
         """Names of the nodes that no filter rejects, but where some filter was not evaluated."""
@@ -71,32 +70,33 @@ class Rejections:
         """
         self._totals: Counter[_Rejection] = Counter()
         self._refusal: Decision | None = None
-        self.with_preemption: Decision | None = None
-        """The decision for a pod that fits no node and is not nominated, while it stays valid."""
+        self.with_preemption: Mapping[bool, Decision] = {}
+        """The decision for a pod that fits no node and is not nominated, by `with_ties`."""
+        left, closed = filters.split_nodes(cluster)
+        for node, names in closed:
+            self._record(names, _rejection_in(filters.trace(node, every=False)))
         # The first time, all nodes are new, and it pays to check those that are alike together.
-        for group in filters.traces(cluster, every=True).alike:
-            nodes = (cluster.nodes[name] for name in group.causes if name not in filters.nominated)
-            self._by_view.update(dict.fromkeys(nodes, _rejection_in(group.like)))
+        part = cluster.cached_for_pods(_with_only, frozenset(left)) if closed else cluster
+        for group in filters.traces(part, every=True).alike:
+            self._record(group.causes, _rejection_in(group.like))
 
-    def update(
-        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView], changes: Changes
-    ) -> None:
+    def update(self, pod: PodView, cluster: ClusterView, differing: Collection[str]) -> None:
         """Run the filters again on the nodes that have changed.
 
         Raises CycleError if the scheduling cycle fails.
         """
-        old, changed = changes
         before = self.filters.nominated
         if before or cluster.nominated:
             self.filters = self.filters.reuse_for(pod, cluster)
             now = self.filters.nominated
             names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
-            changed = list(dict.fromkeys([*changed, *filter(None, map(cluster.nodes.get, names))]))
-        charge(Units.NODE_OR_POD_PASSED * len(changed))
-        self.nodes = nodes
-        for node in old:
-            if node.name not in cluster.nodes:
-                self._forget(node.name)
+            differing = dict.fromkeys([*differing, *names])
+        charge(Units.NODE_OR_POD_PASSED * len(differing))
+        self.nodes = nodes = cluster.nodes
+        changed = list(filter(None, map(nodes.get, differing)))
+        for name in differing if len(changed) < len(differing) else ():
+            if name not in nodes:
+                self._forget(name)
         if len(self._by_view) > MAX_CACHED_VIEWS + len(nodes):
             self._by_view.clear()
         nominated, known = self.filters.nominated, self._by_view
@@ -107,9 +107,10 @@ class Rejections:
             if rejection is None:
                 rejection = known[key] = _rejection_in(filters.trace(node, every=False))
             if self._by_node.get(node.name) != rejection:
-                self._record(node.name, rejection)
+                self._forget(node.name)
+                self._record((node.name,), rejection)
             elif rejection[2] is FilterResult.UNSCHEDULABLE:
-                self.with_preemption = None
+                self.with_preemption = {}
 
     def completed_by(self, filters: Filters, cluster: ClusterView) -> Rejections:
         """Return the results of `filters`, which begin with those that are cached here.
@@ -122,7 +123,7 @@ class Rejections:
         whole.fits, whole.not_checked = set(), set()
         whole._by_node, whole._totals, whole.outcomes = {}, self._totals.copy(), {}
         for name in self.fits:
-            whole._record(name, _rejection_in(filters.trace(cluster.nodes[name], every=False)))
+            whole._record((name,), _rejection_in(filters.trace(cluster.nodes[name], every=False)))
         if not whole.fits:
             whole.outcomes = self.outcomes | whole.outcomes if whole.outcomes else self.outcomes
         return whole
@@ -133,7 +134,7 @@ class Rejections:
         return self.filters
 
     def _forget(self, name: str) -> None:
-        self._refusal = self.with_preemption = None
+        self._refusal, self.with_preemption = None, {}
         self.fits.discard(name)
         self.not_checked.discard(name)
         self.outcomes.pop(name, None)
@@ -141,17 +142,17 @@ class Rejections:
         if known is not None:
             self._totals[known] -= 1
 
-    def _record(self, name: str, rejection: _Rejection) -> None:
-        self._forget(name)
+    def _record(self, names: Collection[str], rejection: _Rejection) -> None:
+        """Record the same result for nodes that have none."""
         if rejection[2] > FilterResult.NOT_CHECKED:
-            self._by_node[name] = rejection
-            self._totals[rejection] += 1
+            self._by_node.update(dict.fromkeys(names, rejection))
+            self._totals[rejection] += len(names)
             if rejection[2] is FilterResult.UNSCHEDULABLE:
-                self.outcomes[name] = FilterResult.UNSCHEDULABLE
+                self.outcomes.update(dict.fromkeys(names, FilterResult.UNSCHEDULABLE))
         else:
-            self.fits.add(name)
+            self.fits.update(names)
             if rejection is not _FITS:
-                self.not_checked.add(name)
+                self.not_checked.update(names)
 
     def unschedulable_decision(self) -> Decision:
         """Return the decision for a pod that fits no node, before preemption."""
@@ -164,6 +165,10 @@ class Rejections:
                     causes[subject] = causes.get(subject, 0) + nodes
             self._refusal = Decision((), frozenset(plugins), sort_by_count(causes), len(self.nodes))
         return self._refusal
+
+
+def _with_only(cluster: ClusterView, names: frozenset[str]) -> ClusterView:
+    return cluster.with_only([cluster.nodes[name] for name in cluster.in_order(names)])
 
 
 def _rejection_in(trace: NodeTrace) -> _Rejection:
@@ -187,8 +192,7 @@ class _DryRuns:
         before, self._budgets = self._budgets, budgets
         if before is budgets or not self._candidates:
             return False
-        keys = (key for key in {*before, *budgets} if before.get(key) is not budgets.get(key))
-        changed = {key.partition("/")[0] for key in keys}
+        changed = {key.partition("/")[0] for key in changed_keys(before, budgets)}
         outdated = [
             name
             for name, namespaces in self._candidates.items()

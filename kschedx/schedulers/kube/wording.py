@@ -11,14 +11,13 @@ from itertools import chain
 from typing import Any, Final
 
 from kschedx.api.release import Release
-from kschedx.engine.causes import claims, devices, neighbours, never_tried, placement, room
+from kschedx.engine.causes import claims, neighbours, never_tried, placement, room
 from kschedx.engine.causes.cause import Cause, FilterFailed, NotModelled, SnapshotLacks
 from kschedx.engine.traces import Verdict
 
 NO_NODES: Final = "no nodes available to schedule pods"
 _SPREAD: Final = "node(s) didn't match pod topology spread constraints"
 _AFFINITY: Final = "node(s) didn't match pod affinity rules"
-_NOT_AVAILABLE: Final = "resourceclaim not available on the node"
 _NOTHING_TO_BIND: Final = "node(s) didn't find available persistent volumes to bind"
 
 
@@ -67,77 +66,6 @@ def _volume_out_of_reach(release: Release) -> str:
     return "node(s) had volume node affinity conflict"
 
 
-def _search_too_long(cause: devices.SearchTooLong, release: Release) -> str:
-    where = f"node {cause.node}: " if release.since(36) else ""
-    return f"{where}timed out trying to allocate devices"
-
-
-def _claim_not_owned(cause: devices.DeviceClaimOfAnotherPod, release: Release) -> str:
-    if release.since(36):
-        return f"ResourceClaim {cause.claim} was not created for Pod {cause.pod} (Pod is not owner)"
-    return f"ResourceClaim {cause.claim} was not created for pod {cause.pod} (pod is not owner)"
-
-
-def _unsupported_request(cause: devices.RequestNotSupported) -> str:
-    if cause.gate == "DRAAdminAccess":
-        return (
-            f"claim {cause.claim}, request {cause.request}: admin access is requested, but the "
-            "feature is disabled"
-        )
-    why = (
-        f"has subrequests, but the {cause.gate} feature is disabled"
-        if cause.gate
-        else "unknown request type"
-    )
-    return f"resource claim {cause.claim}, request {cause.request}: {why}"
-
-
-def _selector(cause: devices.SelectorFailed, release: Release) -> str:
-    owner = f"class {cause.device_class}" if cause.device_class else f"claim {cause.claim}"
-    if not cause.device:
-        return f"{owner}: selector #{cause.selector}: CEL compile error: {cause.error}"
-    device, error = "", cause.error
-    if release.since(37):
-        from kschedx.cel.errors import with_hint
-
-        device, error = f" on device {cause.device}", with_hint(error)
-    return f"{owner}: selector #{cause.selector}{device}: CEL runtime error: {error}"
-
-
-def _pod_level(cause: devices.PodLevelTooSmall) -> str:
-    what = f"pod level {cause.kind} for {cause.resource} is insufficient to cover the"
-    if cause.container:
-        return f"{what} limit and DRA overhead for container {cause.container}"
-    return f"{what} aggregated container and node-allocatable DRA {cause.kind}s"
-
-
-def _too_many_devices(cause: devices.TooManyDevices) -> str:
-    if not cause.request:
-        return (
-            f"claim {cause.claim}: number of requested devices {cause.adding} exceeds the claim "
-            f"limit of {cause.limit}"
-        )
-    return (
-        f"claim {cause.claim}, request {cause.request}: adding {cause.adding} devices exceeds the "
-        f"claim limit of {cause.limit}, with {cause.before} already accounted for"
-    )
-
-
-def _pool_blocks_all(cause: devices.PoolBlocksAll) -> str:
-    state = "invalid" if cause.invalid else "being updated"
-    return (
-        f"claim {cause.claim}, request {cause.request}: asks for all devices, but resource pool "
-        f"{cause.driver}/{cause.pool} is currently {state}"
-    )
-
-
-def _uncountable(cause: devices.CapacityNotCountable) -> str:
-    return (
-        f"claim {cause.claim}, request {cause.request}: checking capacity for device "
-        f'{cause.device}: capacity "{cause.capacity}": {cause.problem}'
-    )
-
-
 _FIXED: Final[Mapping[type[Cause], str]] = {
     room.TooManyPods: "Too many pods",
     room.SidecarsDisabled: (
@@ -169,11 +97,6 @@ _FIXED: Final[Mapping[type[Cause], str]] = {
     claims.ClaimWithoutClass: "PersistentVolumeClaim had no pv name and storageClass name",
     claims.ClaimWithoutVolume: "PersistentVolume had no name",
     claims.VolumeInOtherZone: "node(s) had no available volume zone",
-    devices.DevicesElsewhere: _NOT_AVAILABLE,
-    devices.DeviceNotReady: _NOT_AVAILABLE,
-    devices.OptionalOperationsMissing: _NOT_AVAILABLE,
-    devices.LeftoverClaim: "cannot schedule extended resource claim",
-    devices.ResourceNotOffered: "cannot fit resource",
 }
 """Scheduler messages that have no variable parts and are the same in every version."""
 
@@ -226,53 +149,20 @@ _VARYING: Final[Mapping[type[Cause], Callable[[Any, Release], str]]] = {
         f'VolumeBindingMode not set for StorageClass "{cause.storage_class}"'
     ),
     claims.VolumeNotFound: lambda cause, _: f'persistentvolume "{cause.volume}" not found',
-    devices.NoDevices: lambda cause, _: (
-        "invalid resource pools were encountered"
-        if cause.invalid_pools
-        else "cannot allocate all claims"
-    ),
-    devices.SearchTooLong: _search_too_long,
-    devices.DeviceClaimPending: lambda cause, _: (
-        f'pod "{cause.pod}": ResourceClaim not created yet'
-    ),
-    devices.DeviceClaimWithoutName: lambda cause, _: (
-        f'pod "{cause.pod}", spec.resourceClaim "{cause.entry}": none of the supported fields are '
-        "set"
-    ),
-    devices.DeviceClaimNotFound: lambda cause, _: f'could not find ResourceClaim "{cause.claim}"',
-    devices.DeviceClaimBeingDeleted: lambda cause, _: (
-        f'resourceclaim "{_name(cause.claim)}" is being deleted'
-    ),
-    devices.DeviceClaimOfAnotherPod: _claim_not_owned,
-    devices.DeviceClassNotFound: lambda cause, _: (
-        f"request {cause.request}: device class {cause.device_class} does not exist"
-    ),
-    devices.RequestNotSupported: lambda cause, _: _unsupported_request(cause),
-    devices.SelectorFailed: _selector,
-    devices.PoolBlocksAll: lambda cause, _: _pool_blocks_all(cause),
-    devices.ConstraintBlocksAll: lambda cause, _: (
-        f"claim {cause.claim}, request {cause.request}: cannot add device {cause.device} because a "
-        "claim constraint would not be satisfied"
-    ),
-    devices.TooManyDevices: lambda cause, _: _too_many_devices(cause),
-    devices.ConstraintNotSupported: lambda cause, _: (
-        f"claim {cause.claim}, constraint #{cause.constraint}: empty constraint (unsupported "
-        "constraint type?)"
-    ),
-    devices.MappedClaimInUse: lambda cause, _: (
-        f"node allocatable resource claim {_name(cause.claim)} has a mapped device and cannot be "
-        "shared across pods"
-    ),
-    devices.PodLevelTooSmall: lambda cause, _: _pod_level(cause),
-    devices.CapacityNotCountable: lambda cause, _: _uncountable(cause),
 }
 """Functions that build the scheduler messages whose text is not fixed."""
 
 
 def text_of(cause: Cause, release: Release) -> str:
     """Return the scheduler's text for one cause, in this release."""
-    fixed = _FIXED.get(type(cause))
-    return fixed if fixed is not None else _VARYING[type(cause)](cause, release)
+    kind = type(cause)
+    if kind in _FIXED:
+        return _FIXED[kind]
+    if kind in _VARYING:
+        return _VARYING[kind](cause, release)
+    from kschedx.schedulers.kube.devices.wording import TEXTS
+
+    return TEXTS[kind](cause, release)
 
 
 def texts_of(verdict: Verdict, release: Release) -> list[str]:

@@ -5,7 +5,7 @@ pickOneNodeForPreemption.
 Differences: all nodes that tie are reported; upstream takes one of them.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
@@ -61,17 +61,19 @@ class ExhaustedBudgets:
     any number of its pods can be evicted without counting as a violation.
     """
 
-    def __init__(self, budgets: Iterable[PodDisruptionBudget]) -> None:
-        self._exhausted = by_namespace(b for b in budgets if b.status.disruptions_allowed <= 0)
+    def __init__(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
+        self._by_namespace = by_namespace(budgets)
 
     def violations(self, pod: PodView) -> tuple[str, ...]:
-        budgets = self._exhausted.get(pod.namespace)
+        budgets = self._by_namespace[pod.namespace]
         if budgets is None or not pod.labels:
             return ()
         return tuple(
             key
-            for key, _, selector in budgets.candidates(pod.labels)
-            if not selector.empty and selector.matches(pod.labels)
+            for key, budget, selector in budgets.candidates(pod.labels)
+            if budget.status.disruptions_allowed <= 0
+            and not selector.empty
+            and selector.matches(pod.labels)
         )
 
 
@@ -92,7 +94,7 @@ def preempt(
             tried_nodes=potential,
             not_helpful=not_helpful,
         )
-    budgets = ExhaustedBudgets(cluster.snapshot.all(PodDisruptionBudget).values())
+    budgets = ExhaustedBudgets(cluster.snapshot.all(PodDisruptionBudget))
     candidates: dict[str, Candidate] = {}
     still_rejected: dict[str, NodeTrace] = {}
     no_victims: list[str] = []

@@ -11,18 +11,19 @@ from typing import Any, Final
 
 from kschedx.api.core import ConfigMap
 from kschedx.api.errors import KschedxError
+from kschedx.api.optional import VOLCANO_MAP
 from kschedx.api.record import Record, field
 from kschedx.api.release import parse_release
 from kschedx.api.similar import closest_names, did_you_mean
-from kschedx.api.volcano import ACTIONS, CONFIG_MAP, PLUGINS
+from kschedx.api.volcano import ACTIONS, PLUGINS
 from kschedx.schedulers.shared.configuration import (
     UnreadableError,
     as_mapping,
     as_name,
     mappings_in,
 )
-from kschedx.snapshot.config_maps import configured_text
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS
+from kschedx.snapshot.volcano_settings import configured_text
 
 KUBERNETES: Final = parse_release("1.36", {})
 
@@ -58,7 +59,7 @@ class Switch(enum.Enum):
     HIERARCHY = "enableHierarchy"
 
 
-_EXPECTED: Final = f"expected what ConfigMap {CONFIG_MAP} holds: actions and tiers"
+_EXPECTED: Final = f"expected what ConfigMap {VOLCANO_MAP} holds: actions and tiers"
 GANG: Final = "gang"
 """The name prefix of the actions gangpreempt and gangreclaim.
 
@@ -220,9 +221,9 @@ def settings_of(config_map: ConfigMap | None) -> VolcanoConfiguration:
     If that is missing or invalid, return the default, with the reason in `assumed`.
     """
     if config_map is None:
-        return VolcanoConfiguration(assumed=f"ConfigMap {CONFIG_MAP} was not read")
+        return VolcanoConfiguration(assumed=f"ConfigMap {VOLCANO_MAP} was not read")
     try:
-        return parse_text(configured_text(config_map.data), CONFIG_MAP)
+        return parse_text(configured_text(config_map.data), VOLCANO_MAP)
     except KschedxError as error:
         return VolcanoConfiguration(assumed=error.message)
 

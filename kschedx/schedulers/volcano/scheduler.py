@@ -8,8 +8,9 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import ClassVar, Final
 
 from kschedx.api.errors import KschedxError
+from kschedx.api.optional import VOLCANO
 from kschedx.api.record import Record, replace
-from kschedx.api.volcano import VOLCANO, PodGroup
+from kschedx.api.volcano import PodGroup
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.pod_view import PodView

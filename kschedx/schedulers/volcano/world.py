@@ -9,9 +9,10 @@ from collections import defaultdict
 from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from typing import Any, Final, TypeVar
 
+from kschedx.api.optional import VOLCANO
 from kschedx.api.pod import Pod
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
-from kschedx.api.volcano import DEFAULT_QUEUE, VOLCANO, PodGroup, Queue
+from kschedx.api.volcano import DEFAULT_QUEUE, PodGroup, Queue
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
@@ -29,7 +30,7 @@ class SessionCluster(ClusterView):
             namespace: dict(cluster.pods_in_namespace(namespace))
             for namespace in cluster.namespaces_with_pods
         }
-        nodes = dict(cluster.nodes)
+        nodes = self._nodes = dict(cluster.nodes.items())
         super().__init__(cluster.snapshot, cluster.accounting, nodes, {}, by_namespace)
         self._spread = by_namespace
         # The lists of nodes whose pods have inter-pod terms are made once, when a session opens.
@@ -44,6 +45,9 @@ class SessionCluster(ClusterView):
         attributes.pop("required_anti_affinities", None)
         attributes.pop("nodes_by_anti_affinity", None)
 
+    def nodes_that_may_score(self, pod: PodView) -> Iterable[NodeView]:
+        return self.affinity_nodes
+
     def place(self, pod: PodView, node: str) -> None:
         self._change(self.nodes[node].with_pod(pod), pod)
 
@@ -55,7 +59,7 @@ class SessionCluster(ClusterView):
         self._change(self.nodes[node].without((pod,)), pod)
 
     def _change(self, view: NodeView, pod: PodView) -> None:
-        self.nodes[view.name] = view
+        self._nodes[view.name] = view
         self.__dict__.pop("index", None)
         mine = tuple(other for other in view.pods if other.namespace == pod.namespace)
         # A new mapping, because results about a namespace are cached by its identity.

@@ -7,10 +7,9 @@ Differences: failed pods are replaced without the exponential back-off.
 from __future__ import annotations
 
 import enum
-from bisect import insort
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from operator import attrgetter
-from typing import ClassVar
+from typing import ClassVar, Self
 
 from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.pod import Pod
@@ -74,6 +73,41 @@ class _State(enum.Enum):
     """The node has an old pod but should not run one."""
 
 
+class _SettledPods:
+    """The pods of a DaemonSet that need nothing in the snapshot. Simulations share this index.
+
+    Each is available, up to date, and on a node that should run it.
+    """
+
+    def __init__(self, world: World, item: DaemonSet, revisions: Revisions) -> None:
+        self.inputs = item, revisions
+        self.snapshot = world.snapshot
+        self.should_run = set(_nodes_for(world, item))
+        self.on_node: dict[str, Sequence[LivePod]] = {}
+        self.node_of: dict[str, str] = {}
+        self.other_pods: list[str] = []
+        self.other_nodes = set(self.should_run)
+        for live in world.store.pods.as_in_snapshot(Owner.of(item)):
+            is_available = live.active and live.available(item.spec.min_ready_seconds, 0)
+            if is_available and live.node in self.other_nodes and not _is_outdated(live, revisions):
+                self.on_node[live.node], self.node_of[live.key] = (live,), live.node
+                self.other_nodes.remove(live.node)
+            else:
+                self.other_pods.append(live.key)
+
+    @classmethod
+    def of(cls, world: World, item: DaemonSet, revisions: Revisions) -> Self:
+        key = cls, Owner.of(item)
+        known: Self | None = world.initial.shared.get(key)
+        if known is None or known.inputs != (item, revisions):
+            known = world.initial.shared[key] = cls(world, item, revisions)
+        return known
+
+
+def _is_outdated(live: LivePod, revisions: Revisions) -> bool:
+    return (live.revision or revisions.current) != revisions.update
+
+
 class _IncrementalSync:
     """Syncs one DaemonSet, examining only the nodes that have changed or whose pods have.
 
@@ -86,20 +120,23 @@ class _IncrementalSync:
         self.item = item
         self.owner = Owner.of(item)
         self.revisions = revisions
-        self._snapshot = world.snapshot
+        settled = _SettledPods.of(world, item, revisions)
+        self._snapshot = settled.snapshot
         """The snapshot whose nodes `should_run` is based on."""
         self.tolerations = all_tolerations(item)
-        self.should_run = set(_nodes_for(world, item))
+        self.should_run = settled.should_run.copy()
         self.limits = item.limits(len(self.should_run))
-        self.on_node: dict[str, list[LivePod]] = {}
+        self.on_node = settled.on_node.copy()
         self.old_pods: set[str] = set()
-        self.due = set(self.should_run)
+        self.due = settled.other_nodes.copy()
         """Names of the nodes that the next sync has to examine."""
         self.nodes_in: dict[_State, set[str]] = {state: set() for state in _State}
-        self._node_of: dict[str, str] = {}
+        self._node_of = settled.node_of.copy()
         self._events_seen = len(world.events)
-        for key in world.store.pods.keys_of(self.owner):
+        for key in world.store.pods.changed_keys().union(settled.other_pods):
             self._reindex_pod(key)
+        if self.old_pods:  # a rollout counts the states of all nodes
+            self.due.update(self.on_node)
 
     def is_current(self, item: DaemonSet, revisions: Revisions) -> bool:
         return self.item is item and self.revisions == revisions
@@ -139,14 +176,14 @@ class _IncrementalSync:
         node = _target_node(live)
         if node and not (live.terminal and live.terminating):
             self._node_of[key] = node
-            insort(self.on_node.setdefault(node, []), live, key=attrgetter("key"))
+            self.on_node[node] = sorted((*self.on_node.get(node, ()), live), key=attrgetter("key"))
             self.due.add(node)
 
     def available(self, live: LivePod) -> bool:
         return live.available(self.item.spec.min_ready_seconds, self.world.now)
 
     def outdated(self, live: LivePod) -> bool:
-        return (live.revision or self.revisions.current) != self.revisions.update
+        return _is_outdated(live, self.revisions)
 
     def run(self) -> None:
         self._follow_nodes()
@@ -371,10 +408,9 @@ class DaemonSetController(RevisionController[DaemonSet]):
             for revision in history
             if revision.data.spec.template is not None
         }
-        labels = [live.revision for live in self.world.store.pods_of(self.owner) if live.revision]
         if history:
             update = _hash_of(max(history, key=lambda r: (r.revision, r.name)), item)
-        elif labels:
+        elif labels := [p.revision for p in self.world.store.pods_of(self.owner) if p.revision]:
             update = max(sorted(set(labels)), key=labels.count)
         else:
             update = template_hash(item.spec.template)

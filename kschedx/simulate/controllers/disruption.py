@@ -57,7 +57,7 @@ class DisruptionController:
         for live in touched:
             for key in index.of(live.pod):
                 due[key] = None
-                pods = self._pods.setdefault(key, set(world.initial.budgets.pods.get(key, ())))
+                pods = self._pods.setdefault(key, set(world.initial.covered_keys(key)))
                 if live.key in world.store.pods:
                     pods.add(live.key)
                 else:
@@ -94,7 +94,7 @@ class DisruptionController:
         world.last_change = world.now
         if budgets:
             world.set_objects(budgets)
-            world.budgets = BudgetIndex(world.snapshot.all(PodDisruptionBudget), ())
+            world.budgets = BudgetIndex(world.snapshot.all(PodDisruptionBudget))
         stored = world.snapshot.all(PodDisruptionBudget)
         covered: dict[str, list[LivePod]] = {
             key: [] for key, each in stored.items() if each.namespace == namespace
@@ -104,7 +104,7 @@ class DisruptionController:
                 covered[key].append(live)
         for key, pods in covered.items():
             budget, names = stored[key], {live.key for live in pods}
-            before = self._pods.get(key, set(world.initial.budgets.pods.get(key, ())))
+            before = self._pods.get(key, set(world.initial.covered_keys(key)))
             self._pods[key] = names
             if budget.spec.selector is not None and (names != before or budget in budgets):
                 counted = _health(budget, pods, world.store.workloads)

@@ -74,16 +74,12 @@ def create_replica_set(
 
     The template must already have the workload's revision label.
     """
-    quotas = world.snapshot.all(ResourceQuota).values()
-    existing = sum(
-        (owner.kind, owner.namespace) == (ReplicaSet.kind_name, item.namespace)
-        for owner in (world.store.workloads if quotas else ())
+    quotas = world.snapshot.in_namespace(ResourceQuota, item.namespace).values()
+    sets = (
+        world.initial.snapshot.in_namespace(ReplicaSet, item.namespace).values() if quotas else ()
     )
-    read = sum(
-        replica_set.namespace == item.namespace
-        and not replica_set.metadata.uid.startswith(SIMULATED_UID_PREFIX)
-        for replica_set in (world.initial.snapshot.all(ReplicaSet).values() if quotas else ())
-    )
+    existing = world.store.replica_set_counts[item.namespace]
+    read = sum(not each.metadata.uid.startswith(SIMULATED_UID_PREFIX) for each in sets)
     refusal = replica_set_refusal(item.namespace, existing, quotas, read)
     if refusal is not None:
         world.blocked.record_refusal(Owner.of(item), refusal)

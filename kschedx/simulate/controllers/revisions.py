@@ -53,7 +53,7 @@ class RevisionController(Controller[R]):
         """The workload's revisions; None before the first sync."""
 
     def history(self) -> list[ControllerRevision]:
-        stored = self.world.snapshot.all(ControllerRevision).values()
+        stored = self.world.snapshot.in_namespace(ControllerRevision, self.owner.namespace).values()
         return [revision for revision in stored if owner_of(revision.metadata) == self.owner]
 
     def initial_revisions(self, item: R) -> Revisions:

@@ -12,8 +12,8 @@ from typing import Final
 import msgspec
 
 from kschedx.api.json_patch import as_document
-from kschedx.api.kueue import QUEUE_LABEL, KueueSettings, LocalQueue
 from kschedx.api.meta import Object
+from kschedx.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.release import Release
@@ -21,7 +21,6 @@ from kschedx.api.validation import RECREATE_IT, InvalidField, Remedy
 from kschedx.api.words import join_names
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Rollable, Workload
-from kschedx.ecosystem.kueue_integrations import integration_of, pod_shape
 from kschedx.snapshot.admission.apply import Applier, Update
 from kschedx.snapshot.admission.merge import Value
 from kschedx.snapshot.admission.stored_template import normalize_spec
@@ -32,7 +31,6 @@ from kschedx.snapshot.admission.update_rules import (
     kind_with_group,
     update_rules,
 )
-from kschedx.snapshot.config_maps import kueue_settings
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Snapshot
@@ -106,11 +104,17 @@ def _field_of_pod(change: FieldChange) -> str:
 
 def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Iterator[InvalidField]:
     """Yield the changes of a workload in a queue that Kueue's webhook refuses."""
-    row, label = integration_of(before.kind_name), before.metadata.labels.get(QUEUE_LABEL)
-    if not (row.keeps_pods and label and snapshot.all(LocalQueue)):
+    label = before.metadata.labels.get(QUEUE_LABEL)
+    if not (label and snapshot.all(LOCAL_QUEUE.if_loaded)):
         return
-    if not (isinstance(before, Workload) and isinstance(after, Workload)):
+    from kschedx.ecosystem.kueue_integrations import integration_of
+
+    row = integration_of(before.kind_name)
+    if not (row.keeps_pods and isinstance(before, Workload) and isinstance(after, Workload)):
         return
+    from kschedx.api.kueue import KueueSettings
+    from kschedx.snapshot.kueue_settings import kueue_settings
+
     frameworks = (kueue_settings(snapshot) or KueueSettings()).integrations.frameworks
     if frameworks and row.framework not in frameworks:
         return
@@ -125,6 +129,8 @@ def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Itera
 
 def _shape(item: Workload, path: tuple[str, ...]) -> dict[str, object]:
     spec = value_at(as_document(item), ".".join(("spec", *path, "spec"))) or {}
+    from kschedx.ecosystem.kueue_integrations import pod_shape
+
     return pod_shape(msgspec.convert(spec, PodSpec))
 
 

@@ -10,10 +10,10 @@ import msgspec
 from msgspec import Raw, ValidationError
 
 from kschedx.api.errors import KschedxError
-from kschedx.api.kueue import KueueWorkload
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import DEFAULT_NAMESPACE, Object, ObjectMeta
 from kschedx.api.node import Node
+from kschedx.api.optional import KUEUE_WORKLOAD
 from kschedx.api.other_object import OtherObject
 from kschedx.api.record import replace
 from kschedx.api.words import format_count, join_names, printable
@@ -286,7 +286,7 @@ class SnapshotBuilder:
         if self._skipped[""]:
             yield f"skipped {format_count(self._skipped[''], 'document')} without a kind"
         others = {k: n for k, n in sorted(self._skipped.items()) if k not in ("", *_NEVER_REPORTED)}
-        workloads = self._objects.get(KueueWorkload, {}).values()
+        workloads = self._objects.get(KUEUE_WORKLOAD.if_loaded, {}).values()
         owners = {
             (o.kind, w.namespace, o.name) for w in workloads for o in w.metadata.owner_references
         }

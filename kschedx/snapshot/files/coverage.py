@@ -4,9 +4,9 @@ from collections.abc import Collection
 from typing import Final
 
 from kschedx.api.core import Namespace
-from kschedx.api.devices import ResourceClaim
 from kschedx.api.karpenter import NodePool
 from kschedx.api.node import Node
+from kschedx.api.optional import RESOURCE_CLAIM
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.words import agree, format_count, join_names
@@ -60,7 +60,7 @@ def mark_devices_unread(snapshot: Snapshot) -> Snapshot:
     applies even to a file that is declared complete, because its author may have forgotten these
     kinds.
     """
-    if snapshot.all(ResourceClaim) or not any(
+    if snapshot.all(RESOURCE_CLAIM.if_loaded) or not any(
         pod.spec.resource_claims and (pod.spec.node_name or pod.status.resource_claim_statuses)
         for pod in snapshot.all(Pod).values()
     ):

@@ -7,23 +7,22 @@ resources are read, which snapshots do not need.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Final
+from typing import TYPE_CHECKING, Any, Final
 
 import msgspec
 
 from kschedx.api.core import ServiceAccount
 from kschedx.api.errors import KschedxError
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
-from kschedx.api.kueue import QUEUE_LABEL
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.lease import Lease
 from kschedx.api.meta import DEFAULT_NAMESPACE, Object
+from kschedx.api.optional import QUEUE_LABEL, VOLCANO_JOB
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.similar import meant_name
-from kschedx.api.volcano import VolcanoJob
 from kschedx.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
 from kschedx.api.words import format_count, join_names, printable
 from kschedx.api.workloads.job import CronJob
@@ -49,6 +48,9 @@ from kschedx.snapshot.files.unrendered import (
 from kschedx.snapshot.kinds import ALL, MERGED, POD_OWNERS, WITH_ORIGINAL, WORKLOADS_BY_NAME, Kind
 from kschedx.snapshot.other_objects import is_custom
 from kschedx.snapshot.snapshot import Original, Snapshot, Source, decoded, key_of
+
+if TYPE_CHECKING:
+    from kschedx.api.volcano import VolcanoJob
 
 
 class Unread(Record):
@@ -292,7 +294,9 @@ class Manifests(Record, dict=True):
         due = any(not cron.spec.suspend for cron in self.cron_jobs)
         due |= any(QUEUE_LABEL in item.labels for item in self.custom)
         return not (due or self.hooks) and not any(
-            isinstance(item, Workload | Pod | PodDisruptionBudget | VolcanoJob | CustomResource)
+            isinstance(
+                item, (Workload, Pod, PodDisruptionBudget, VOLCANO_JOB.if_loaded, CustomResource)
+            )
             for item in objects
         )
 
@@ -312,6 +316,11 @@ class Manifests(Record, dict=True):
         return replace(
             self, written=written, custom=custom, built_in=built_in, stdin_as=file, as_read=self
         )
+
+    def new_volcano_jobs(self, cluster: Snapshot) -> list[VolcanoJob]:
+        """Return the Volcano jobs that the cluster does not have yet."""
+        kind = VOLCANO_JOB.if_loaded
+        return [job for key, job in self.objects.all(kind).items() if key not in cluster.all(kind)]
 
     def source(self, item: Object) -> Source | None:
         """Return the file and line of an object, or None if it is not in these manifests."""

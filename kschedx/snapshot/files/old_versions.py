@@ -7,9 +7,9 @@ openkruise/kruise apis/apps/v1alpha1/cloneset_conversion.go (1.9).
 from collections.abc import Callable, Mapping
 from typing import Any, Final
 
-from kschedx.api import kueue
+from kschedx.api.optional import KUEUE_GROUP, READ_AS
 
-_OLD_KUEUE: Final = f"{kueue.GROUP}/v1beta1"
+_OLD_KUEUE: Final = f"{KUEUE_GROUP}/v1beta1"
 _EVENTS: Final = ("events.k8s.io/v1", "events.k8s.io/v1beta1")
 _EVENT_FIELDS: Final = {
     "regarding": "involvedObject",
@@ -77,13 +77,15 @@ def _cluster_queue(item: dict[str, Any]) -> dict[str, Any]:
     spec = {"cohortName": spec.get("cohort"), **spec}
     if isinstance(checks := spec.get("admissionChecks"), list) and checks:
         spec["admissionChecksStrategy"] = {"admissionChecks": [{"name": name} for name in checks]}
+    from kschedx.api import kueue
+
     spec = _at(
         spec,
         ("flavorFungibility", "*"),
         lambda word: kueue.MAY_STOP_SEARCH if word in ("Borrow", "Preempt") else word,
     )
     if isinstance(annotations := metadata.get("annotations") or {}, dict):
-        metadata = {**metadata, "annotations": {**annotations, kueue.READ_AS: "v1beta1"}}
+        metadata = {**metadata, "annotations": {**annotations, READ_AS: "v1beta1"}}
     return {**item, "metadata": metadata, "spec": spec}
 
 

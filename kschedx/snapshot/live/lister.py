@@ -35,12 +35,12 @@ from urllib.parse import urlencode
 
 import msgspec
 
-from kschedx.api.devices import DeviceTaintRule
 from kschedx.api.errors import KschedxError
 from kschedx.api.event import Event
 from kschedx.api.lease import NODE_LEASES, Lease
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.optional import DEVICE_TAINT_RULE
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.record import Record
@@ -285,10 +285,10 @@ class Lister:
                 if reason == FORBIDDEN:
                     break
             except KschedxError as error:
-                if kind.type in ESSENTIAL or error.code not in _FAILURES:
+                if kind.source in ESSENTIAL or error.code not in _FAILURES:
                     raise
                 return ListResult(kind, None, FAILED)
-        if (kind.custom or kind.type is DeviceTaintRule) and reason != FORBIDDEN:
+        if (kind.custom or kind.source is DEVICE_TAINT_RULE) and reason != FORBIDDEN:
             return ListResult(kind, {})  # without the definition or the feature there are none
         return ListResult(kind, None, reason)
 
@@ -314,7 +314,7 @@ class Lister:
             return ListResult(kind, None, FAILED, namespace)
 
     def _read_list(self, path: str, kind: Kind, name: str) -> Mapping[str, Object]:
-        selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type)
+        selector = f"metadata.name={name}" if name else _SELECTORS.get(kind.type_if_loaded)
         only = {"fieldSelector": selector} if selector else {}
         # Like the scheduler itself, read what the server holds in memory; etcd would be much
         # slower.
@@ -332,7 +332,7 @@ class Lister:
         objects: dict[str, Object] = {}
         old = is_old(path.removeprefix("/apis/").rpartition("/")[0])
         decode = self._decode_streaming if "resourceVersion" in query else self._page
-        tries = MAX_CUSTOM_TRIES if kind.custom or kind.type is Event else MAX_TRIES
+        tries = MAX_CUSTOM_TRIES if kind.custom or kind.source is Event else MAX_TRIES
         tokens: set[str] = set()
         while True:
             page = f"{path}?{urlencode(query)}" if query else path
@@ -371,7 +371,7 @@ class Lister:
         def decode(part: memoryview) -> Mapping[str, Object]:
             return self._decode_page(b"".join((parts.start, part, b"}")), kind, old=old)[1]
 
-        listener = self._listener if kind.type is Pod else None
+        listener = self._listener if kind.source is Pod else None
         parts = Parts(chain((answer.body,), answer.more), decode)
         try:
             for items in parts:
@@ -396,7 +396,7 @@ class Lister:
         `old` means that the objects may need conversion from an old API version. Raises DecodeError
         if the page is not JSON.
         """
-        if kind.type is OtherObject:
+        if kind.source is OtherObject:
             plain = _decoder(dict)(body)
             names = (kind.plural, *kind.short)
             others = (reduced(kind.api_version, kind.kind, listed, names) for listed in plain.items)

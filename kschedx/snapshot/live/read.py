@@ -18,17 +18,17 @@ from typing import Final
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.core import ConfigMap
+from kschedx.api.deferred import DeferredClass
 from kschedx.api.errors import RIGHTS_HINT, KschedxError
 from kschedx.api.event import Event
-from kschedx.api.kueue import SETTINGS_MAP, ClusterQueue
 from kschedx.api.lease import Lease
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.optional import CLUSTER_QUEUE, KUEUE_MAP, QUEUE, VOLCANO_MAP
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.record import replace
 from kschedx.api.scheduling import KubePodGroup, KubeWorkload
-from kschedx.api.volcano import CONFIG_MAP, Queue
 from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads.job import CronJob
 from kschedx.snapshot import kinds
@@ -54,7 +54,8 @@ _GANG_REFERENCES: Final[Mapping[type[Object], Callable[[PodSpec], object]]] = {
 _ON_DEMAND: Final = (Event, OtherObject, *_GANG_REFERENCES)
 """The kinds that are read only if a Pending pod needs them."""
 
-_ByType = dict[type[Object], ListResult]
+_ByType = dict[object, ListResult]
+"""The lists by the `source` of their kinds."""
 
 
 def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
@@ -86,7 +87,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     ]
     if events is None:  # only an explanation needs them
         skipped += [kinds.BY_TYPE[CronJob], kinds.BY_TYPE[Lease]]
-    wanted = (kind for kind in kinds.ALL if not kind.only and kind.type not in _ON_DEMAND)
+    wanted = (kind for kind in kinds.ALL if not kind.only and kind.source not in _ON_DEMAND)
     whole = _read_all(lister, (kind for kind in wanted if kind not in skipped))
     whole |= _read_all(lister, _gang_kinds(lister, whole))
     snapshot = Snapshot(version=version, taken_at=taken_at, originals=lister.originals)
@@ -99,7 +100,7 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
     partly = list(_read_in(namespaces, lister, whole)) if no_replay else []
     if no_replay and not partly and any(map(lister.custom_kinds, namespaces)):  # "ledger/x"
         partly = list(_read_in([default_namespace], lister, whole))
-    narrowed = {one.kind.type for one in partly}
+    narrowed = {one.kind.source for one in partly}
     listed = [*(whole[kind] for kind in whole if kind not in narrowed), *partly, *config_maps]
     for kind in essential or ([] if any(one.objects for one in listed) else ESSENTIAL):
         if whole[kind].objects is None and kind not in narrowed:
@@ -120,7 +121,7 @@ def _read_all(lister: Lister, wanted: Iterable[kinds.Kind], namespace: str = "")
     found = in_parallel(
         partial(lister.read, namespace=namespace), largest_first, lister.connections
     )
-    return {one.kind.type: one for one in found}
+    return {one.kind.source: one for one in found}
 
 
 def _gang_kinds(lister: Lister, listed: _ByType) -> Iterator[kinds.Kind]:
@@ -138,10 +139,10 @@ def _gang_kinds(lister: Lister, listed: _ByType) -> Iterator[kinds.Kind]:
 
 def _config_maps(listed: _ByType) -> Iterator[str]:
     """Yield the names of the ConfigMaps to read: schedulers' settings and autoscaler status."""
-    if listed[Queue].objects:
-        yield CONFIG_MAP
-    if listed[ClusterQueue].objects:
-        yield SETTINGS_MAP
+    if listed[QUEUE].objects:
+        yield VOLCANO_MAP
+    if listed[CLUSTER_QUEUE].objects:
+        yield KUEUE_MAP
     if listed[Node].objects:
         yield STATUS_MAP
 
@@ -185,11 +186,12 @@ def _add_lists(snapshot: Snapshot, listed: Sequence[ListResult]) -> Snapshot:
     """Return the snapshot with the listed objects, and notes on kinds that were not read."""
     objects: dict[type[Object], Mapping[str, Object]] = {}
     missing: dict[str, set[str]] = {}
+    is_partial = any(one.namespace for one in listed)  # only then must an empty list be kept
     for one in sorted(listed, key=lambda one: kinds.ALL.index(one.kind)):
         if one.objects is None:
             if one.kind not in kinds.ADD_ONS:  # an answer that needs them says so itself
                 missing.setdefault(one.reason, set()).add(one.kind.plural)
-        else:
+        elif one.objects or is_partial or not isinstance(one.kind.source, DeferredClass):
             before = objects.get(one.kind.type)
             objects[one.kind.type] = {**before, **one.objects} if before else one.objects
     return replace(

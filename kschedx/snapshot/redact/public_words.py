@@ -4,14 +4,13 @@ import re
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api import kueue
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.feature_gates import HISTORIES
 from kschedx.api.karpenter import READY_CONDITIONS, REGISTRATION_FAILED, REGISTRATION_HEALTHY
 from kschedx.api.lazy_regex import lazy_compile
+from kschedx.api.optional import KUEUE_GROUP, KUEUE_MAP, VOLCANO_MAP
 from kschedx.api.quantity import is_quantity
 from kschedx.api.vertical_autoscaler import VPA_WEBHOOK
-from kschedx.api.volcano import CONFIG_MAP
 from kschedx.api.workloads import kruise, leaderworkerset
 from kschedx.ecosystem.actors import ACTOR_KEYS
 from kschedx.ecosystem.deploy_tools import MARK_LABELS, MARK_WORDS
@@ -101,9 +100,9 @@ NAMES: Final = frozenset(
         "system-cluster-critical",
         "system-node-critical",
         "volcano",
-        CONFIG_MAP,
+        VOLCANO_MAP,
         STATUS_MAP,
-        kueue.SETTINGS_MAP,
+        KUEUE_MAP,
         *INJECTOR_OF,
         VPA_WEBHOOK,
     }
@@ -169,7 +168,7 @@ KEYS: Final = frozenset(
         "topology.kubernetes.io/zone",
         "volcano.sh/preemptable",
         "volcano.sh/task-spec",
-        *(f"{kueue.GROUP}/{name}" for name in _KUEUE_KEYS.split()),
+        *(f"{KUEUE_GROUP}/{name}" for name in _KUEUE_KEYS.split()),
         INITIALIZED,
         REGISTERED,
         CREATOR_LABEL,

@@ -15,13 +15,13 @@ from typing import Any, Final
 import msgspec
 
 from kschedx.api.core import ConfigMap, ServiceAccount
-from kschedx.api.devices import IMPLICIT_PREFIX
 from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.label_syntax import label_key_error
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.lease import Lease
 from kschedx.api.meta import Object, StringMap
 from kschedx.api.node import Node
+from kschedx.api.optional import IMPLICIT_PREFIX
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import OF_STORAGE_CLASS
@@ -38,16 +38,11 @@ from kschedx.ecosystem.node_kinds import kind_labels
 from kschedx.snapshot import custom_resources, kinds
 from kschedx.snapshot.admission.field_owners import deploy_tool_annotations, with_deploy_tool
 from kschedx.snapshot.allow_list import ANNOTATIONS, Rewriter, T, Text, fields_of_types
-from kschedx.snapshot.config_maps import (
-    KUEUE_FILE,
-    encode_settings,
-    parse_settings,
-    read_status,
-    rename_node_groups,
-)
+from kschedx.snapshot.config_maps import read_status, rename_node_groups
 from kschedx.snapshot.events import with_relevant_events
 from kschedx.snapshot.files.save import trim_snapshot
 from kschedx.snapshot.group_members import group_creator, group_members, with_group_label
+from kschedx.snapshot.kueue_settings import KUEUE_FILE, encode_settings, parse_settings
 from kschedx.snapshot.redact import public_words, selectors
 from kschedx.snapshot.redact.pseudonyms import VALUE, Collector, Names, Pseudonyms
 from kschedx.snapshot.snapshot import (

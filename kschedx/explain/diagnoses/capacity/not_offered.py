@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from functools import partial
 from typing import Final, Self
 
-from kschedx.api.devices import ResourceSlice
+from kschedx.api.optional import RESOURCE_SLICE
 from kschedx.api.quantity import PODS, amount, exact
 from kschedx.api.record import replace
 from kschedx.api.similar import closest_names, meant_name
@@ -15,6 +15,7 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.actors import known_actor
 from kschedx.engine.causes.room import InsufficientResource
+from kschedx.explain.diagnoses.capacity.device_plugins import plugin_remarks
 from kschedx.explain.diagnoses.capacity.lacks_room import (
     LacksRoom,
     about_nodes,
@@ -63,6 +64,10 @@ class DevicesUnhealthy(Diagnosis):
                 if cause.used + cause.requested <= capacity:
                     return cls(cause.resource, name, capacity, cause.allocatable)
         return None
+
+    @classmethod
+    def remarks(cls, evidence: Evidence) -> Iterator[Remark]:
+        return plugin_remarks(evidence)
 
     def reason(self, evidence: Evidence) -> str:
         offered = f"only {self.healthy}" if self.healthy else "none"
@@ -285,7 +290,7 @@ class ResourceMissing(LacksRoom):
         elif actor.state in (ActorState.UNKNOWN, ActorState.ABSENT):
             where = few_names(self.hardware) or "the nodes that have the hardware, if there are any"
             verb = "Install" if actor.state is ActorState.ABSENT else "Install or repair"
-            uses_claims = bool(evidence.snapshot.all(ResourceSlice))
+            uses_claims = bool(evidence.snapshot.all(RESOURCE_SLICE.if_loaded))
             approach = Approach.JOIN if uses_claims else Approach.REPAIR
             yield step(f"{verb} {actor.name} on {where}", notes, approach=approach).with_check(
                 _AGENTS

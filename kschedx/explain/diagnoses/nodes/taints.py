@@ -16,7 +16,7 @@ from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.node_kinds import RESTRICTIONS
 from kschedx.ecosystem.node_selectors import OPENSHIFT_MACHINES, OPENSHIFT_SCHEDULER
 from kschedx.ecosystem.taints import CONTROL_PLANE, FARGATE, FARGATE_OPT_OUT, purpose_of
-from kschedx.engine.causes.devices import TooFewDevices
+from kschedx.engine.causes.optional import TOO_FEW_DEVICES
 from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.traces import AlikeNodes
@@ -303,7 +303,9 @@ class SelectedNodesTainted(Diagnosis):
                     if resource in (CPU, MEMORY, EPHEMERAL_STORAGE) or only_control_plane:
                         return None  # then the other nodes should have the resource
                     return cls(resource, by_label=False, taints=taints)
-                case TooFewDevices() if not only_control_plane:
+                case other if (
+                    isinstance(other, TOO_FEW_DEVICES.if_loaded) and not only_control_plane
+                ):
                     return cls(_DEVICES, by_label=False, taints=taints)
                 case NodeAffinityMismatch(failed=(first, *_), alternatives=0 | 1):
                     return cls(requirement_words(first), by_label=True, taints=taints)

@@ -79,7 +79,7 @@ class DrainHeldUp(NodeStateDiagnosis):
         if not cordoned:
             return None
         closed = {key: each for key, each in budgets.items() if not each.status.disruptions_allowed}
-        index = BudgetIndex(closed, ())
+        index = BudgetIndex(closed)
         for node in cordoned:
             pods = [
                 view.pod

@@ -3,9 +3,15 @@
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
-from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate, ResourceSlice
+from kschedx.api.optional import (
+    DEVICE_CLASS,
+    POD_GROUP,
+    QUEUE,
+    RESOURCE_CLAIM,
+    RESOURCE_CLAIM_TEMPLATE,
+    RESOURCE_SLICE,
+)
 from kschedx.api.record import replace
-from kschedx.api.volcano import PodGroup, Queue
 from kschedx.api.words import agree, few_names, join_names, quoted
 from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, NotModelled, SnapshotLacks
@@ -31,10 +37,10 @@ from kschedx.fixes.edits.manual import ManualStep, no_fix_step, saving_step
 from kschedx.snapshot.kinds import ALL
 
 _READ_TOGETHER: Final = tuple(
-    frozenset(kind.kind_name for kind in kinds)
+    frozenset(kind.name for kind in kinds)
     for kinds in (
-        (ResourceClaim, ResourceClaimTemplate, ResourceSlice, DeviceClass),
-        (PodGroup, Queue),
+        (RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE, RESOURCE_SLICE, DEVICE_CLASS),
+        (POD_GROUP, QUEUE),
     )
 )
 """Sets of kinds that refer to each other. If one is missing, the user is told to fetch them all."""
@@ -94,7 +100,7 @@ class KindsNotRead(Diagnosis):
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         # Short names, and no templates unless they are needed, keep the command on one line.
-        kinds = _with_related(self.kinds) - {ResourceClaimTemplate.__name__} | set(self.kinds)
+        kinds = _with_related(self.kinds) - {RESOURCE_CLAIM_TEMPLATE.name} | set(self.kinds)
         kinds |= _STORAGE if kinds & _STORAGE else set()
         resources = ",".join(
             kind.short[0] if kind.short and not kind.custom else kind.resource

@@ -139,7 +139,11 @@ def needed_resources(pod: Pod, snapshot: Snapshot) -> str:
 def save_step(snapshot: Snapshot, resources: str = "nodes,pods") -> ManualStep:
     """Return the step that adds missing objects to the input, and replaces the incomplete ones."""
     listed, partial = resources.split(","), {kind for kind, _ in snapshot.unknown}
-    names = ((*kind.short, kind.plural) for kind in ALL if kind.type in partial and not kind.custom)
+    names = (
+        (*kind.short, kind.plural)
+        for kind in ALL
+        if kind.type_if_loaded in partial and not kind.custom
+    )
     resources = ",".join((*listed, *(name[0] for name in names if set(name).isdisjoint(listed))))
     action = (
         "Save the missing objects, and read them with another -f more.json, for a tested answer"

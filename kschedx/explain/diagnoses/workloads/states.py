@@ -4,9 +4,9 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final, Self
 
-from kschedx.api.kueue import QUEUE_LABEL
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget

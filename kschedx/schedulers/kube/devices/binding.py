@@ -10,7 +10,6 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from kschedx.api.devices import (
-    EXTENDED_RESOURCE_CLAIM,
     AllocationResult,
     DeviceAllocationResult,
     DeviceRequestAllocationResult,
@@ -18,6 +17,7 @@ from kschedx.api.devices import (
     ResourceClaimConsumerReference,
 )
 from kschedx.api.meta import ObjectMeta, OwnerReference
+from kschedx.api.optional import EXTENDED_RESOURCE_CLAIM
 from kschedx.api.pod import Pod
 from kschedx.api.record import replace
 from kschedx.api.selectors import IN, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.api.devices import (
     EXACT_COUNT,
-    EXTENDED_RESOURCE_CLAIM,
     DeviceClaim,
     DeviceClass,
     DeviceRequest,
@@ -19,6 +18,7 @@ from kschedx.api.devices import (
     ResourceClaimSpec,
 )
 from kschedx.api.meta import ObjectMeta
+from kschedx.api.optional import EXTENDED_RESOURCE_CLAIM
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import whole
 from kschedx.api.record import Record, field

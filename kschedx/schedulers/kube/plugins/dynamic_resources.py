@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
 
-from kschedx.api.devices import DeviceClass
+from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.plugin_args import DynamicResourcesArgs, read_args, seconds, unusable_args
 from kschedx.api.record import cached_property
 from kschedx.api.release import Release
@@ -87,7 +87,9 @@ class DynamicResources(KubePlugin, PreEnqueuePlugin, FilterPlugin, ScorePlugin, 
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         if not self.release.enabled("DynamicResourceAllocation"):
             return SKIP
-        is_backed = cluster.snapshot.all(DeviceClass) and any(map(is_served, pod.spec_requests))
+        is_backed = cluster.snapshot.all(DEVICE_CLASS.if_loaded) and any(
+            map(is_served, pod.spec_requests)
+        )
         if not (pod.pod.spec.resource_claims or is_backed):
             return SKIP  # without loading the code for devices
         from kschedx.schedulers.kube.devices.pod_claims import UnusableError, claims_of

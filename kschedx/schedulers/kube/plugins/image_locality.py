@@ -77,8 +77,7 @@ def _weighed(cluster: ClusterView, names: frozenset[str]) -> dict[str, tuple[int
     found: dict[str, tuple[int, set[str]]] = {}
     meant = {short_name(name): name for name in sorted(names)} | {name: name for name in names}
     sought = frozenset(meant)
-    holders = [n.name for n in cluster.nodes.values() if not sought.isdisjoint(n.image_names)]
-    for node_name in sorted(holders):
+    for node_name in sorted(cluster.grouped(_has_any, sought).get(True, ())):
         for image in cluster.nodes[node_name].node.status.images:
             for name in sought.intersection(image.names):
                 found.setdefault(meant[name], (image.size_bytes, set()))[1].add(node_name)
@@ -87,3 +86,7 @@ def _weighed(cluster: ClusterView, names: frozenset[str]) -> dict[str, tuple[int
         name: (int(float(size) * (float(len(nodes)) / total)), frozenset(nodes))
         for name, (size, nodes) in found.items()
     }
+
+
+def _has_any(images: frozenset[str], node: NodeView) -> tuple[bool, ...]:
+    return () if images.isdisjoint(node.image_names) else (True,)

@@ -469,7 +469,7 @@ class InterPodAffinity(KubePlugin, FilterPlugin, ScorePlugin):
         namespace_labels = cluster.namespace_labels(pod.namespace)
         hard_weight = self.hard_pod_affinity_weight
         known: dict[AffinityTerms, tuple[tuple[str, int], ...]] = {}
-        for node in cluster.affinity_nodes:
+        for node in cluster.nodes_that_may_score(pod):
             for theirs in node.scored_affinities:
                 if theirs not in known:
                     known[theirs] = tuple(_weights(theirs, pod, namespace_labels, hard_weight))

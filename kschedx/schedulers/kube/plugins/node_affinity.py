@@ -10,6 +10,7 @@ from typing import Any, ClassVar, NamedTuple, Self
 from kschedx.api.label_syntax import join_errors
 from kschedx.api.plugin_args import NodeAffinityArgs, read_args, unusable_args
 from kschedx.api.pod import NodeAffinity as NodeAffinityRules
+from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import (
     IN,
@@ -118,13 +119,13 @@ class NodeAffinity(KubePlugin, NodeFilter, ScorePlugin):
         else:
             yield from mismatch(state, node)
 
+    def deciding_labels(self, state: RequiredNodeAffinity) -> frozenset[str] | None:
+        return replace(state, terms=(*(state.terms or ()), *(self.added_required or ()))).keys
+
     def alike_nodes(
         self, state: RequiredNodeAffinity, cluster: ClusterView
     ) -> Iterable[Sequence[NodeView]]:
-        terms = [each.term for each in (*(state.terms or ()), *(self.added_required or ()))]
-        keys = {key for key, _ in state.labels}
-        keys.update(rule.key for term in terms for rule in term.match_expressions)
-        if not keys or any(term.match_fields for term in terms):
+        if not (keys := self.deciding_labels(state)):
             return cluster.index.singly
         return cluster.index.by_labels(tuple(sorted(keys))).values()
 

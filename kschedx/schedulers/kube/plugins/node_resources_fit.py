@@ -8,7 +8,7 @@ Differences: the feature gate InPlacePodVerticalScalingSchedulerPreemption is no
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Self
 
-from kschedx.api.devices import DeviceClass
+from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.plugin_args import NodeResourcesFitArgs, read_args
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrap_int64
 from kschedx.api.record import Record, field
@@ -94,7 +94,7 @@ class NodeResourcesFit(KubePlugin, NodeFilter, ScorePlugin):
             if amount <= free or (total <= 0 and name in state.devices.backed):
                 continue  # devices behind the resource's name provide it
             if total <= 0 and name in state.devices.unknown:
-                causes.append(SnapshotLacks(DeviceClass.__name__, f"for resource {name}"))
+                causes.append(SnapshotLacks(DEVICE_CLASS.name, f"for resource {name}"))
                 continue
             preemptible = self.release.minor < 34 or amount <= total
             causes.append(InsufficientResource(name, amount, taken, total, preemptible))

@@ -31,5 +31,8 @@ class NodeUnschedulable(KubePlugin, NodeFilter):
     def filter(self, state: None, node: NodeView) -> Iterable[Cause]:
         return (NodeCordoned(),) if node.node.spec.unschedulable else ()
 
+    def deciding_labels(self, state: object) -> frozenset[str]:
+        return frozenset()
+
     def alike_nodes(self, state: None, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
         return cluster.index.by_taints

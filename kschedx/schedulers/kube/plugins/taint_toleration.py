@@ -40,6 +40,9 @@ class TaintToleration(KubePlugin, NodeFilter, ScorePlugin):
         taints = node.node.spec.taints
         return _causes(taints, state, comparing=self._comparing) if taints else ()
 
+    def deciding_labels(self, state: object) -> frozenset[str]:
+        return frozenset()
+
     def alike_nodes(self, state: Any, cluster: ClusterView) -> Iterable[Sequence[NodeView]]:
         return cluster.index.by_taints
 

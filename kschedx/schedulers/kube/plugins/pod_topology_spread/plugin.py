@@ -214,11 +214,16 @@ def _domains(cluster: ClusterView, rules: _SpreadRules) -> list[list[str]]:
     """Return the domains that count for a pod's constraints, at each constraint's `slot`."""
     constraints, tolerations, required = rules
     found: list[list[str]] = [[] for _ in {each.slot for each in constraints}]
-    keys = tuple(each.topology_key for each in constraints)
-    for domains, nodes in cluster.index.by_labels(keys).items():
-        for each, domain in zip(constraints, domains, strict=True) if None not in domains else ():
-            if domain is not None and any(each.counts(n, tolerations, required) for n in nodes):
-                found[each.slot].append(domain)
+    nodes: Iterable[NodeView]
+    if required.keys is None:
+        nodes = cluster.nodes.values()
+    else:
+        keys = required.keys.union(each.topology_key for each in constraints)
+        nodes = (example for example, _ in cluster.alike(keys))
+    for node in nodes:
+        for each in constraints if has_all_keys(node, constraints) else ():
+            if each.counts(node, tolerations, required):
+                found[each.slot].append(node.labels[each.topology_key])
     return found
 
 
