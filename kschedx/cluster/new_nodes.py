@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Collection, Iterator
+from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
 from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import TAINT_PREFIX, Node, Taint
 from kschedx.api.optional import DEVICE_CLASS, IMPLICIT_PREFIX, RESOURCE_SLICE
+from kschedx.api.overlay import Grouping
 from kschedx.api.record import replace
 from kschedx.api.storage import CSINode
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE
@@ -55,7 +57,12 @@ def is_per_node_label(key: str, node: Node, snapshot: Snapshot) -> bool:
         keys = (k for each in drivers.spec.drivers for k in each.topology_keys) if drivers else ()
         if value == "true" or key not in keys:
             return False
-    return not any(o.labels.get(key) == value for o in nodes.values() if o.name != node.name)
+    return _by_label(key).of(nodes).get(value, set()) <= {node.name}
+
+
+@lru_cache(maxsize=32)
+def _by_label(key: str) -> Grouping[str | None, Node]:
+    return Grouping(lambda node: (node.labels.get(key),))
 
 
 def _names_node(value: str, node: Node) -> bool:

@@ -125,7 +125,7 @@ def status_map(snapshot: Snapshot) -> ConfigMap | None:
     )
     if item is None or (status := read_status(item.data)) is None:
         return None
-    age = -(Calendar.of(snapshot).seconds(status.time) or 0)
+    age = -(Calendar.of(snapshot.as_read or snapshot).seconds(status.time) or 0)
     return item if age <= _OUTDATED_SECONDS else None
 
 

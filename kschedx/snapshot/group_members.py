@@ -4,13 +4,23 @@ The status names the groups but not their nodes, so nodes are matched by name, l
 """
 
 import re
-from collections.abc import Collection, Iterable, Iterator, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Sequence
+from functools import lru_cache
+from typing import Final
 
 from kschedx.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.api.node import Node
 from kschedx.api.record import Record, replace
 from kschedx.ecosystem import node_groups as known
 from kschedx.ecosystem.karpenter import ZONE
+
+_DECIDING_LABELS: Final = (
+    known.OWN_LABEL,
+    ZONE,
+    *known.GROUP_LABELS,
+    *known.NAME_LABELS,
+    *known.IN_NO_GROUP,
+)
 
 
 class Members(Record):
@@ -31,10 +41,15 @@ class Members(Record):
     """
 
 
-def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) -> list[Members]:
+def group_members(
+    nodes: Iterable[Node],
+    statuses: Sequence[NodeGroupStatus],
+    count_of: Callable[[Node], int] = lambda _: 1,
+) -> list[Members]:
     """Return the node groups with their nodes. Each node belongs to at most one group.
 
     The groups come from Cluster Autoscaler's `statuses` and from the nodes' group labels.
+    A node may stand for `count_of(node)` nodes that have the same `membership_key`.
     """
     left = {node.name: node for node in sorted(nodes, key=lambda node: node.name)}
     names = {group.name for group in statuses}
@@ -42,12 +57,19 @@ def group_members(nodes: Iterable[Node], statuses: Sequence[NodeGroupStatus]) ->
     groups = list(_by_machine(left, statuses))
     matched = {group.statuses[0].name for group in groups}
     groups += _by_label(left, [group for group in statuses if group.name not in matched])
-    groups = [_complete_group(group, left, marked) for group in _by_size(groups, left, marked)]
+    groups = _by_size(groups, left, marked, count_of)
+    groups = [_complete_group(group, left, marked) for group in groups]
     groups = [group if group.nodes else _with_pool_name(group, groups) for group in groups]
     for label in sorted({group_label(node) for node in left.values()} - {""}):
         members = tuple(node for node in left.values() if group_label(node) == label)
         groups.append(Members(_group_name(members[0]), members))
     return sorted(groups, key=lambda group: (group.name, group.zone))
+
+
+def membership_key(node: Node, groups: tuple[str, ...]) -> Hashable:
+    """Return all that `group_members` reads of a node, given the names in the status."""
+    labels = tuple(map(node.labels.get, _DECIDING_LABELS))
+    return labels, bool(node.metadata.uid), _group_of_machine(node, groups)
 
 
 def with_group_label(node: Node, status: NodeGroupStatus) -> Node:
@@ -60,7 +82,8 @@ def with_group_label(node: Node, status: NodeGroupStatus) -> Node:
 
 def group_label(node: Node) -> str:
     """Return the node's group name from its labels, or "" if it has none."""
-    return next((node.labels[key] for key in known.GROUP_LABELS if key in node.labels), "")
+    labels = node.labels
+    return next(map(labels.__getitem__, filter(labels.__contains__, known.GROUP_LABELS)), "")
 
 
 def _group_name(node: Node) -> str:
@@ -103,23 +126,32 @@ def _by_machine(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> I
 
     `left` holds the nodes that have no group yet. Matched nodes are removed from it.
     """
-    machines = {name: _machine(node) for name, node in left.items()}
-    forms = [(group, *_form(group.name)) for group in statuses]
-    for status, parts, suffix in sorted(forms, key=lambda each: -len(each[1].get("prefix", ""))):
-        prefix = parts.get("prefix", "")
-        found = [
-            node
-            for name, node in (left.items() if prefix else ())
-            if machines[name].startswith(prefix)
-            and re.fullmatch(suffix, machines[name][len(prefix) :])
-        ]
-        if found:
-            yield Members(parts["prefix"], _take(left, found), (status,), parts.get("zone", ""))
+    names, found = tuple(status.name for status in statuses), dict[int, list[Node]]()
+    for node in left.values():
+        if (place := _group_of_machine(node, names)) is not None:
+            found.setdefault(place, []).append(node)
+    for place, prefix, _ in _machine_names(names):
+        if place in found:
+            zone = _form(names[place])[0].get("zone", "")
+            yield Members(prefix, _take(left, found[place]), (statuses[place],), zone)
 
 
-def _machine(node: Node) -> str:
+def _group_of_machine(node: Node, groups: tuple[str, ...]) -> int | None:
+    """Return the index of the group after which the node's machine is named."""
     named = filter(None, map(node.metadata.annotations.get, known.MACHINE_ANNOTATIONS))
-    return next(named, node.name).rpartition("/")[2]
+    machine = next(named, node.name).rpartition("/")[2]
+    for place, prefix, suffix in _machine_names(groups):
+        if machine.startswith(prefix) and re.fullmatch(suffix, machine[len(prefix) :]):
+            return place
+    return None
+
+
+@lru_cache(maxsize=8)
+def _machine_names(groups: tuple[str, ...]) -> list[tuple[int, str, str]]:
+    """Return each group's index, and its machines' prefix and pattern. Long prefixes come first."""
+    forms = enumerate(map(_form, groups))
+    found = [(at, parts["prefix"], suffix) for at, (parts, suffix) in forms if parts.get("prefix")]
+    return sorted(found, key=lambda each: -len(each[1]))
 
 
 def _by_label(left: dict[str, Node], statuses: Sequence[NodeGroupStatus]) -> Iterator[Members]:
@@ -198,7 +230,12 @@ def _label_in(name: str, parts: dict[str, str], labels: Collection[str]) -> str:
     return max(sorted(found), key=len, default="")
 
 
-def _by_size(groups: list[Members], left: dict[str, Node], marked: Sequence[Node]) -> list[Members]:
+def _by_size(
+    groups: list[Members],
+    left: dict[str, Node],
+    marked: Sequence[Node],
+    count_of: Callable[[Node], int],
+) -> list[Members]:
     """Assign the unlabelled worker nodes to a node group whose target size equals their number.
 
     This is done only if exactly one group should have nodes but has none so far.
@@ -207,7 +244,11 @@ def _by_size(groups: list[Members], left: dict[str, Node], marked: Sequence[Node
     lacking = [group for group in groups if not group.nodes and target_of(group.statuses)]
     workers = [node for node in left.values() if node.labels.keys().isdisjoint(known.IN_NO_GROUP)]
     unlabelled = [node for node in workers if not group_label(node)]
-    if redacted or len(lacking) != 1 or target_of(lacking[0].statuses) != len(unlabelled):
+    if (
+        redacted
+        or len(lacking) != 1
+        or target_of(lacking[0].statuses) != sum(map(count_of, unlabelled))
+    ):
         return groups
     if any(group.scale_up.status in ("InProgress", "Backoff") for group in lacking[0].statuses):
         return groups  # its nodes may not have joined yet

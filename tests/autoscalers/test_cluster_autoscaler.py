@@ -153,7 +153,7 @@ def test_groups_from_node_labels_and_from_the_status_are_merged() -> None:
 
     groups = node_groups(cluster(*nodes, status(group(), group("eks-gpu-1"))))
 
-    members = {node_group.name: [each.name for each in node_group.nodes] for node_group in groups}
+    members = {node_group.name: sorted(node_group.nodes) for node_group in groups}
     assert members == {"eks-gpu-1": [], "workers": ["n1", "n2"]}
 
 

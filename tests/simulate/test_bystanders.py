@@ -8,6 +8,9 @@ import pytest
 from benchmarks.clusters import platform
 from benchmarks.clusters.objects import write_list
 from kschedx.api.overlay import MAX_COPIED
+from kschedx.api.quantity import CPU, amount
+from kschedx.fixes.edits.added_nodes import AddNode
+from kschedx.fixes.edits.resources import LowerRequest
 from kschedx.fixes.outcomes import Outcomes
 from tests.questions import ask
 from tests.simulate.clusters import budget, deployment, node
@@ -45,6 +48,10 @@ def lines_for_fixes(path, monkeypatch):
         patch.setattr(Outcomes, "tested", record)
         for options in ([], ["--no-autoscaler", "--all-fixes"]):
             ask("why", "deploy/prod/payments", "-f", str(path), "--complete", *options)
+    outcomes, _, pod = fixes[(AddNode.code,)]
+    container = pod.spec.containers[0]
+    lower = LowerRequest(CPU, amount(CPU, container.resources.requests[CPU]), 10, container.name)
+    fixes[(lower.code,)] = outcomes, (lower,), pod  # it starts a rollout
     return {codes: count_lines(each.simulate, *rest) for codes, (each, *rest) in fixes.items()}
 
 
@@ -74,7 +81,7 @@ def test_more_bystanders_add_no_work_to_a_fix(tmp_path, monkeypatch, karpenter):
         lines.append(lines_for_fixes(path, monkeypatch))
     few, many = lines
 
-    assert len(few) > 1
+    assert len(few) == 3
     assert {
         codes: many[codes] - few[codes] for codes in few if many[codes] - few[codes] >= MORE
     } == {}

@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Final
 
+from kschedx.api.overlay import changed_keys
 from kschedx.api.pod import Pod
 from kschedx.api.record import cached_property, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
@@ -26,7 +27,7 @@ from kschedx.cluster.clock import age_of
 from kschedx.cluster.needs import RETRY_SECONDS
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.pools import pools_of
+from kschedx.cluster.pools import autoscaler_status
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
 from kschedx.engine.scheduler import Scheduler
@@ -45,7 +46,7 @@ class NodeGroupAnswers(Autoscaler):
     def __init__(self, cluster: ClusterView, scheduler: Scheduler) -> None:
         self._cluster = cluster
         self._scheduler = scheduler
-        self._status = status = pools_of(cluster).status
+        self._status = status = autoscaler_status(cluster.snapshot)
         self._stopped = status is not None and status.cluster_wide.health.status == "Unhealthy"
         self._groups = node_groups(cluster)
         self._templates = cache(self._templates_by)
@@ -173,8 +174,7 @@ class NodeGroupAnswers(Autoscaler):
     @cached_property
     def _freed(self) -> frozenset[str]:
         """The nodes that have more room without their expendable pods."""
-        nodes = self._seen.nodes.items()
-        return frozenset(name for name, node in nodes if node is not self._cluster.nodes[name])
+        return frozenset(changed_keys(self._cluster.nodes, self._seen.nodes))
 
     @cached_property
     def _ends(self) -> list[Run]:

@@ -6,6 +6,7 @@ Differences: groups whose nodes cannot be told apart count as one.
 """
 
 from collections import Counter
+from collections.abc import Hashable
 from typing import Final
 
 from kschedx.api.cluster_autoscaler import BackoffInfo, NodeGroupStatus
@@ -16,11 +17,12 @@ from kschedx.autoscalers.scale_up import Obstacle, obstacle_in
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.needs import GIVE_UP_SECONDS
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.pools import pools_of
+from kschedx.cluster.placement import ZONE
+from kschedx.cluster.pools import autoscaler_status
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import zonal_name
 from kschedx.ecosystem.node_kinds import GPU_MODEL_LABELS
-from kschedx.snapshot.group_members import target_of
+from kschedx.snapshot.group_members import group_members, membership_key, target_of, total_maximum
 
 _GPU_VENDORS: Final = ("nvidia.com/", "amd.com/")
 _TIMEOUT: Final = "timeout"
@@ -40,8 +42,9 @@ class NodeGroup(Record, eq=False, dict=True):
     pool: str
     zone: str
     """The zone that the group's name in the status shows; usually empty."""
-    nodes: tuple[NodeView, ...]
-    """Its nodes, without those that are still starting."""
+    nodes: frozenset[str]
+    """The names of its nodes, without those that are still starting."""
+    cluster: ClusterView
     statuses: tuple[NodeGroupStatus, ...] = ()
     unmanaged: bool = False
     """Whether the autoscaler's status shows that it does not manage this group."""
@@ -81,6 +84,12 @@ class NodeGroup(Record, eq=False, dict=True):
     def limit(self) -> tuple[int] | tuple[int, str]:
         """The values of a reason about its maximum. One that is shared comes with the pool."""
         return (self.maximum,) if self.total is None else (self.total, self.pool)
+
+    @cached_property
+    def zones(self) -> Counter[str]:
+        """The number of its nodes in each zone."""
+        groups = self.cluster.grouped(_zone).items()
+        return +Counter({zone: len(self.nodes & names) for zone, names in groups})
 
     def shares_room_with(self, other: "NodeGroup") -> bool:
         return other is self or (self.total is not None and other.pool == self.pool)
@@ -155,10 +164,15 @@ def _backoff(info: BackoffInfo) -> Reason:
 
 def node_groups(cluster: ClusterView) -> list[NodeGroup]:
     """Return the node groups in the labels of nodes and in the autoscaler's status, by name."""
-    pools = pools_of(cluster)
-    all_members = [*(group for pool in pools.items for group in pool.groups), *pools.empty_groups]
-    all_members.sort(key=lambda members: (members.name, members.zone))
-    all_known = pools.status is not None and all(
+    status = autoscaler_status(cluster.snapshot)
+    listed = status.node_groups if status else ()
+    kinds = cluster.grouped(_membership, tuple(each.name for each in listed)).values()
+    alike = {min(names): names for names in kinds}  # one node stands for all its like
+    examples = (cluster.nodes[name].node for name in alike)
+    all_members = group_members(examples, listed, lambda node: len(alike[node.name]))
+    all_members.sort(key=lambda members: (members.name, members.zone, not members.nodes))
+    suspects = cluster.grouped(_may_be_starting).get(True, frozenset())
+    all_known = status is not None and all(
         members.nodes or not target_of(members.statuses) for members in all_members
     )
     names = Counter(members.name for members in all_members)
@@ -166,28 +180,44 @@ def node_groups(cluster: ClusterView) -> list[NodeGroup]:
     for members in all_members:
         pool, zone, statuses = members.name, members.zone, members.statuses
         name = zonal_name(pool, zone) if zone and names[pool] > 1 else pool
-        views = [cluster.nodes[node.name] for node in members.nodes]
+        nodes = frozenset[str]().union(*(alike[node.name] for node in members.nodes))
+        views = map(cluster.nodes.__getitem__, sorted(nodes & suspects))
         grows = any(map(_grows, statuses))
         starting = tuple(view.name for view in views if _is_starting(view, cluster, grows=grows))
-        nodes = tuple(view for view in views if view.name not in starting)
+        nodes = nodes.difference(starting)
         unmanaged = all_known and not statuses
-        groups.append(NodeGroup(name, pool, zone, nodes, statuses, unmanaged, starting=starting))
-    totals = {pool.name: total for pool in pools.items if (total := pool.total_maximum)}
+        groups.append(
+            NodeGroup(name, pool, zone, nodes, cluster, statuses, unmanaged, starting=starting)
+        )
+    totals = {
+        pool: total_maximum([m for m in all_members if m.name == pool and (m.nodes or m.zone)])
+        for pool in {members.name for members in all_members if members.nodes}
+    }
     return [_with_total(group, totals.get(group.pool), groups) for group in groups]
 
 
+def _membership(groups: tuple[str, ...], view: NodeView) -> tuple[Hashable]:
+    return (membership_key(view.node, groups),)
+
+
+def _zone(view: NodeView) -> tuple[str]:
+    return (view.labels.get(ZONE, ""),)
+
+
 def _with_total(group: NodeGroup, total: int | None, groups: list[NodeGroup]) -> NodeGroup:
-    if total is None:
+    if not total:
         return group
     others = sum(each.size for each in groups if each.pool == group.pool and each is not group)
     return replace(group, total=total, in_other_zones=others)
 
 
-def _awaits_driver(view: NodeView, cluster: ClusterView) -> bool:
+def _may_be_starting(view: NodeView) -> tuple[bool]:
+    return (view.node.readiness == "False" or _lacks_gpus(view),)
+
+
+def _lacks_gpus(view: NodeView) -> bool:
     """Return whether a node has the label of a GPU, and no device plugin offers one."""
-    if view.labels.keys().isdisjoint(GPU_MODEL_LABELS) or cluster.snapshot.all(
-        RESOURCE_SLICE.if_loaded
-    ):
+    if view.labels.keys().isdisjoint(GPU_MODEL_LABELS):
         return False
     return not any(has for name, has in view.allocatable.items() if name.startswith(_GPU_VENDORS))
 
@@ -197,7 +227,8 @@ def _is_starting(view: NodeView, cluster: ClusterView, *, grows: bool) -> bool:
 
     Upstream: NotStarted; processors/customresources FilterOutNodesWithUnreadyResources.
     """
-    if view.node.readiness != "False" and not (grows and _awaits_driver(view, cluster)):
+    awaits_driver = _lacks_gpus(view) and not cluster.snapshot.all(RESOURCE_SLICE.if_loaded)
+    if view.node.readiness != "False" and not (grows and awaits_driver):
         return False
     age = age_of(view.node.metadata.creation_timestamp, cluster.calendar)
     return age is not None and age < GIVE_UP_SECONDS

@@ -17,7 +17,7 @@ from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.rejection import first_cause, rejection
 from kschedx.autoscalers.scale_up import GroupAnswer, Obstacle
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.placement import ZONE, RequiredNodeAffinity, is_zone_label, untolerated_taints
+from kschedx.cluster.placement import RequiredNodeAffinity, is_zone_label, untolerated_taints
 from kschedx.engine.causes.placement import NodeAffinityMismatch, UntoleratedTaint
 from kschedx.engine.plugin import CycleError
 from kschedx.engine.scheduler import Scheduler
@@ -40,7 +40,7 @@ class NextNodes:
         if (first := reasons[0]) and all(reasons):
             is_own = _is_meant_for(pod, templates[0].example)
             # A cordoned node is no template, so the rejections say nothing about its zone.
-            zones = {view.node.labels.get(ZONE, "") for view in group.nodes}
+            zones = set(group.zones)
             if group.unmanaged and zones - {template.zone for template in templates}:
                 return GroupAnswer(group.name, Reason(Why.UNMANAGED), is_own=is_own)
             return GroupAnswer(group.name, Reason(Why.NEW_NODE_REJECTS, (first,)), is_own=is_own)

@@ -7,8 +7,7 @@ template for each kind of its nodes. The cloud's own template for a group withou
 known, unless its pool has nodes in another zone.
 """
 
-from collections import Counter
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Hashable, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.cluster_autoscaler import DAEMON_POD
@@ -28,7 +27,7 @@ from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.pools import status_map
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import INSTANCE_TYPE
-from kschedx.ecosystem.node_groups import PROPOSED_GROUP
+from kschedx.ecosystem.node_groups import OWN_LABEL, PROPOSED_GROUP
 from kschedx.ecosystem.node_kinds import GPU_MODEL_LABELS
 from kschedx.snapshot.config_maps import template_in
 from kschedx.snapshot.group_members import with_group_label
@@ -118,29 +117,40 @@ def templates_of(
     item = status_map(cluster.snapshot) if group.name.startswith(PROPOSED_GROUP) else None
     if item and (proposed := template_in(item.data, group.name)):
         return [Template(group, NodeView(proposed, cluster.nodes[proposed.name].pods), cluster)]
-    good = list(filter(_is_ready, group.nodes))
+    keys = tuple(sorted({*keys, INSTANCE_TYPE} - {HOSTNAME, ZONE}))
+    good = _ready_examples(group, keys)
     if not group.nodes and group.zone:  # the groups of a pool differ only in their zones
-        of_pool = (node for other in groups if other.pool == group.pool for node in other.nodes)
-        good = list(filter(_is_ready, of_pool))
+        of_pool = (other for other in groups if other.pool == group.pool)
+        good = [node for other in of_pool for node in _ready_examples(other, keys)]
     good = [node for node in good if not _lacks_its_gpus(node)] or good
     # A simulated node has no conditions, and may not have its DaemonSet pods yet.
     good = [node for node in good if node.node.readiness] or good
-    keys = sorted({*keys, INSTANCE_TYPE} - {HOSTNAME, ZONE})
     kinds: dict[object, Template] = {}
     for node in good:
         template = Template(group, node, cluster)
         taints = frozenset((t.key, t.value, t.effect) for t in lasting_taints(node.node))
         labels = tuple(map(node.labels.get, keys))
         kinds.setdefault((template.zone, node.allocatable.get(CPU), taints, labels), template)
-    in_zone = Counter(node.labels.get(ZONE, "") for node in group.nodes)
     return sorted(
         kinds.values(),
-        key=lambda each: (in_zone[each.zone], each.zone, each.like.allocatable.get(CPU, 0)),
+        key=lambda each: (group.zones[each.zone], each.zone, each.like.allocatable.get(CPU, 0)),
     )
 
 
-def _is_ready(node: NodeView) -> bool:
-    return node.node.readiness in ("", "True") and not node.node.spec.unschedulable
+def _ready_examples(group: NodeGroup, keys: tuple[str, ...]) -> list[NodeView]:
+    """Return the first of each set of alike Ready nodes. Those that kschedx added come last."""
+    kinds = group.cluster.grouped(_kind_if_ready, keys).values()
+    views = (group.cluster.nodes[min(own)] for names in kinds if (own := group.nodes & names))
+    return sorted(views, key=lambda view: (OWN_LABEL in view.labels, view.name))
+
+
+def _kind_if_ready(keys: tuple[str, ...], view: NodeView) -> list[Hashable]:
+    """Return all that `templates_of` reads of a node; nothing unless it is Ready and open."""
+    node, labels = view.node, tuple(map(view.labels.get, (ZONE, OWN_LABEL, *keys)))
+    if node.readiness not in ("", "True") or node.spec.unschedulable:
+        return []
+    size = view.allocatable.get(CPU), _lacks_its_gpus(view)
+    return [(node.readiness, node.spec.taints, labels, size)]
 
 
 def _lacks_its_gpus(node: NodeView) -> bool:
