@@ -33,7 +33,7 @@ from kschedx.simulate.placing import quick_attempt
 
 MAX_MOVES: Final = 5
 MAX_HARMLESS_MOVES: Final = 3
-"""Up to this many harmless moves come before new nodes."""
+"""Up to this many harmless moves come before new nodes that no command delivers."""
 _MAX_SETS_PER_NODE: Final = 24
 
 

@@ -94,6 +94,8 @@ def sort_key(fix: Fix) -> tuple[int, ...]:
         fix.extra,
         approach is Approach.LOSE_DATA,
         falls_short,
+        # A rollout that stops halfway leaves the workload worse off than it is.
+        falls_short and fix.is_partial and bool(fix.outcome and fix.outcome.replaces_pods),
         -(fix.placed_count or 0) if falls_short else 0,
         not fix.targeted,
         # A move with a price comes just after new nodes.

@@ -7,7 +7,7 @@ import pytest
 
 from tests.questions import ask
 from tests.screens import Screen
-from tests.simulate.clusters import deployment, node, pod, stateful_set
+from tests.simulate.clusters import daemon_set, deployment, node, pod, stateful_set
 
 CLASS = {
     "apiVersion": "scheduling.k8s.io/v1",
@@ -190,3 +190,21 @@ def test_rollout_gets_a_node_before_a_move(tmp_path):
     screen = answer(tmp_path, items, "simulate-upgrade", "deploy/big", "--details")
 
     assert re.findall(r"\d\. (?:or )?(add|move) ", screen.lower()) == ["add", "move"]
+
+
+def test_of_partial_fixes_one_whose_rollout_stops_halfway_comes_last(tmp_path):
+    full = [f"n{n}" for n in range(6)]
+    item, *pods = daemon_set("agent", "600m", "spare", *full)
+    for each in pods[-6:]:
+        field = {"key": "metadata.name", "operator": "In", "values": [each["spec"].pop("nodeName")]}
+        terms = {"nodeSelectorTerms": [{"matchFields": [field]}]}
+        each["spec"]["affinity"] = {
+            "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}
+        }
+        each["status"] = {"phase": "Pending"}
+    nodes = [node("spare", "8"), node("n0", "4500m"), *map(node, full[1:])]
+    items = [*nodes, item, *pods, *deployment("web", "4", *full)]
+
+    screen = answer(tmp_path, items, "why", pods[-6]["metadata"]["name"])
+
+    assert re.findall(r"\d\. (?:or )?(move|lower) ", screen.lower()) == ["move", "lower"]

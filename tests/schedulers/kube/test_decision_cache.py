@@ -270,3 +270,21 @@ def test_pods_that_differ_only_in_their_preemption_policy_do_not_share_a_decisio
         found.append(memory.decide(full.view(wanted), full).preemption.best)
 
     assert found == [("n1",), ()]
+
+
+def test_placing_gives_the_nodes_and_victims_of_a_full_attempt() -> None:
+    scheduler, found = KubeScheduler(RELEASE), set()
+    for seed in range(300):
+        random = Random(seed)
+        full = full_cluster(random)
+        closed = random.sample(list(full.nodes.values()), 4)
+        full = full.with_objects(each.node.with_cordon(unschedulable=True) for each in closed)
+        view = full.view(asking(random.choice(["500m", "2"]), priority=10))
+        whole = scheduler.attempt(view, full)
+        quick, evicting = scheduler.place(view, full), scheduler.place(view, full, dry_runs=True)
+
+        assert (quick.winners, quick.feasible) == (whole.winners, whole.feasible), seed
+        if whole.preemption:
+            assert evicting.preemption.candidates == whole.preemption.candidates, seed
+        found.add(bool(whole.winners))
+    assert found == {True, False}
