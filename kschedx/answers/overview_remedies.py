@@ -28,7 +28,7 @@ from kschedx.fixes.move_fixes import MAX_WAITING
 from kschedx.fixes.moves import MoveSearch
 from kschedx.fixes.new_nodes import copies_for
 from kschedx.fixes.node_counts import NodePlan, find_competitors, plan_nodes
-from kschedx.fixes.order import makes_move_needless
+from kschedx.fixes.order import only_adds_room
 from kschedx.fixes.outcome_rows import scheduled_pods
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.reports.overview import Forecast, OverviewRow
@@ -114,7 +114,7 @@ def _fix_for_all(row: OverviewRow, pods: Sequence[Pod], replays: AllReplays) -> 
     if not can_search or is_one_computer(cluster):
         return None
     growth = next((_tested(fix, pods, replays) for fix in _new_nodes(pods, replay)), None)
-    if row.placed_count or len(pods) > MAX_WAITING or (growth and makes_move_needless(growth)):
+    if row.placed_count or len(pods) > MAX_WAITING or (growth and only_adds_room(growth)):
         return growth
     views = [cluster.waiting[pod.key] for pod in pods]
     moves = tuple(MoveSearch(views, cluster, scheduler).harmless.moves)

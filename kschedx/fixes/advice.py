@@ -29,7 +29,7 @@ from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.lasting import Lasting, make_lasting, template_source, with_deletion
 from kschedx.fixes.node_commands import with_node_commands, with_pool_selector
 from kschedx.fixes.one_patch import with_joint_commands
-from kschedx.fixes.order import with_harmless_before_moves
+from kschedx.fixes.order import with_harmless_first
 from kschedx.fixes.outcome_rows import Rollout, outcome_rows
 from kschedx.fixes.prices import Dip, Restart, group_clause, restart_of
 from kschedx.fixes.step_rows import diffs_by_owner, place_rows, recreations
@@ -53,7 +53,7 @@ def advise(  # noqa: PLR0913 - each is an option
 
     `pod` is the pod that the fixes are for. Object names in the texts omit `namespace`, which
     defaults to the pod's. Set `new` if a new template is rolled out anyway, so that no fix is said
-    to start a rollout. A move may end up later in the list, as that depends on the others' rows.
+    to start a rollout. The order may change, since only the rows show that a fix is harmless.
     """
     namespace = pod.namespace if namespace is None else namespace
     source = _source(pod, cluster.snapshot, namespace)
@@ -73,7 +73,7 @@ def advise(  # noqa: PLR0913 - each is an option
         for fix in fixes.items
     )
     avoid = (fix.described(fix.warning or _warning(fix, words)) for fix in fixes.avoid)
-    return replace(fixes, items=with_harmless_before_moves(tuple(items)), avoid=tuple(avoid))
+    return replace(fixes, items=with_harmless_first(tuple(items)), avoid=tuple(avoid))
 
 
 def _source(pod: Pod, snapshot: Snapshot, namespace: str) -> Operated | str:
@@ -107,10 +107,12 @@ def _advise(fix: Fix, words: Wording) -> Fix:
         added_nodes=tuple(e.added_nodes(words) for e in fix.edits if isinstance(e, AddNode)),
     )
     action, provisos = _action(fix, words)
+    effects = tuple(_effect_rows(fix, words, restart))
+    said = {row.text for row in effects}  # the outcome of a drain includes the moves
     rows = (
-        *_effect_rows(fix, words, restart),
+        *effects,
         *_selector_rows(selectors, restart, words),
-        *move_rows(fix.edits, words),
+        *(row for row in move_rows(fix.edits, words) if row.text not in said),
         *provisos,
         *(fix.advice.notes if fix.advice else ()),
         *(row for edit in fix.edits for row in edit.rows(words)),

@@ -1,6 +1,6 @@
 """The order of the fixes for a pod: those that keep its purpose come first."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import islice
 from typing import Final, Self
 
@@ -10,7 +10,7 @@ from kschedx.api.similar import meant_name
 from kschedx.cluster.node_kinds import closed_control_plane, is_control_plane, is_one_computer
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.rows import Label
+from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import CONTROL_PLANE, TEMPORARY, is_startup_taint
 from kschedx.engine.attempt import Attempt
@@ -117,20 +117,26 @@ def in_order(fixes: Iterable[Fix]) -> Iterator[Fix]:
         yield first
 
 
-def with_harmless_before_moves(fixes: Sequence[Fix]) -> tuple[Fix, ...]:
-    """Put the described fixes that make a move needless before the first move, as it evicts."""
-    place = next((at for at, fix in enumerate(fixes) if MovePod.code in fix.codes), len(fixes))
-    return *fixes[:place], *sorted(fixes[place:], key=lambda fix: not makes_move_needless(fix))
+def with_harmless_first(fixes: Sequence[Fix]) -> tuple[Fix, ...]:
+    """Put the described fixes that only add room before a move, and before planned downtime."""
+    for place, fix in enumerate(fixes):
+        is_down = any(not dip.lowest for dip in fix.dips)
+        if MovePod.code in fix.codes or (is_down and all(e.changes_strategy for e in fix.edits)):
+            # What a drain does anyway is listed under each of its fixes.
+            shared = fix.rows if fix.outcome and fix.outcome.drain else ()
+            rest = sorted(fixes[place:], key=lambda other: not only_adds_room(other, shared))
+            return *fixes[:place], *rest
+    return tuple(fixes)
 
 
-def makes_move_needless(fix: Fix) -> bool:
+def only_adds_room(fix: Fix, ignored: Container[Row] = ()) -> bool:
     """Return whether a described fix is sure to make room, harms nobody, and is ready to apply.
 
     A machine that somebody must first procure is not, nor one that may land in the wrong zone.
     """
     rows = [row for row in fix.rows if not row.is_detail]
     is_ready = fix.commands or any(row.label is Label.IN_GIT for row in rows)
-    has_catch = any(row.label in (Label.HARM, Label.UNSURE) for row in rows)
+    has_catch = any(row.label in (Label.HARM, Label.UNSURE) and row not in ignored for row in rows)
     adds_room = fix.cost <= Cost.NODE_ADDED and fix.approach is not Approach.DISTURB
     return solves_all(fix) and adds_room and bool(is_ready) and not has_catch
 

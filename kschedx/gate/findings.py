@@ -17,6 +17,7 @@ from kschedx.cluster.rows import Label, Row, within_card
 from kschedx.fixes.diffs import Diff
 from kschedx.fixes.edits.edit import POD_SPEC_PATHS
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.fixes.edits.moves import moved_pods
 from kschedx.fixes.fix import Fix
 from kschedx.simulate.outcome import LastingLoss
 from kschedx.snapshot.files.field_path import FieldPath, ManifestField
@@ -242,7 +243,8 @@ def manual_fixes(action: str, result: str, *notes: Row, diff: Diff | None = None
 
 def own_fix(fixes: Sequence[Fix]) -> Fix | None:
     """Return the first fix that the author of the manifests can make alone, or else the first."""
-    return next((fix for fix in fixes if not fix.ask), next(iter(fixes), None))
+    kept = (fix for fix in fixes if fix is fixes[0] or not moved_pods(fix.edits))
+    return next((fix for fix in kept if not fix.ask), next(iter(fixes), None))
 
 
 def position(place: Source | None) -> str:

@@ -183,13 +183,21 @@ def test_overview_has_the_same_order_of_moves_and_nodes(tmp_path, labels, verb):
     assert re.search(f"Fix +{verb} ", answer(tmp_path, items, "why"))
 
 
-def test_rollout_gets_a_node_before_a_move(tmp_path):
+@pytest.mark.parametrize(
+    ("question", "verbs"),
+    [
+        ("simulate-upgrade deploy/big", ["add", "let", "move"]),
+        ("simulate-drain n3", ["add", "move"]),
+    ],
+)
+def test_node_comes_before_a_move_and_before_downtime(tmp_path, question, verbs):
     nodes = [node(f"n{n}", labels=EKS) for n in (1, 2, 3)]
     items = [*nodes, *deployment("web", "2", "n1", "n2"), *deployment("big", "3", "n3")]
 
-    screen = answer(tmp_path, items, "simulate-upgrade", "deploy/big", "--details")
+    screen = answer(tmp_path, items, *question.split(), "--details")
 
-    assert re.findall(r"\d\. (?:or )?(add|move) ", screen.lower()) == ["add", "move"]
+    assert re.findall(r"\d\. (?:or )?(add|let|move) ", screen.lower()) == verbs
+    assert screen.count("web drops from 2 to 1") == 1
 
 
 def test_of_partial_fixes_one_whose_rollout_stops_halfway_comes_last(tmp_path):
@@ -202,7 +210,7 @@ def test_of_partial_fixes_one_whose_rollout_stops_halfway_comes_last(tmp_path):
             "nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": terms}
         }
         each["status"] = {"phase": "Pending"}
-    nodes = [node("spare", "8"), node("n0", "4500m"), *map(node, full[1:])]
+    nodes = [node("spare", "8"), *(node(name, "4500m") for name in full[:2]), *map(node, full[2:])]
     items = [*nodes, item, *pods, *deployment("web", "4", *full)]
 
     screen = answer(tmp_path, items, "why", pods[-6]["metadata"]["name"])

@@ -306,7 +306,9 @@ class DecisionCache(Decisions):
         outcomes = rejections.outcomes
         charge(Units.NODE_OR_POD_PASSED * len(outcomes))
         tried = {} if ineligible_cause(pod, cluster, outcomes) else outcomes
-        nodes = (cluster.nodes[name] for name in tried)
+        nodes = (
+            n for n in map(cluster.nodes.__getitem__, tried) if n.lowest_priority < pod.priority
+        )
         outdated = (node for node in nodes if not dry_runs.has(node, rejections.filters.nominated))
         filters = rejections.filters_for(pod, cluster, outdated).reuse_for(pod, cluster)
         result = preempt(filters, cluster, outcomes, dry_runs.make, with_ties=self.with_ties)

@@ -254,9 +254,10 @@ def preempt(
     best: Candidate | None = None
     start = 0.0
     for name in potential if with_ties else sorted(potential):
-        if not with_ties and best and not _may_outrank(best, start, filters, cluster.nodes[name]):
+        node = cluster.nodes[name]
+        if not with_ties and best and not _may_outrank(best, start, filters, node):
             continue
-        result = make(filters, cluster.nodes[name], budgets)
+        result = make(filters, node, budgets) if node.lowest_priority < pod.priority else None
         if result is None:
             no_victims.append(name)
         elif isinstance(result, Candidate):
