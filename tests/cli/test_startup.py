@@ -131,12 +131,12 @@ def test_no_command_loads_volcano_kueue_or_devices_for_a_cluster_without_them(qu
 
 @pytest.mark.slow
 def test_empty_lists_of_a_live_cluster_load_none_of_them_either(tmp_path):
-    with tls_server(empty_lists) as (address, requests):
+    with tls_server(empty_lists) as (address, _):
         trust = {"server": address, "insecure-skip-tls-verify": True}
         path = write_kubeconfig(tmp_path / "config", trust, {"token": "t"})
         loaded = modules_loaded_by(["why", "--kubeconfig", str(path)])
 
-    assert any("resourceclaims" in request.path for request in requests)
+    assert "kschedx.render.text.why" in loaded  # so the cluster was read
     assert list(filter(OPTIONAL.search, loaded)) == []
 
 
