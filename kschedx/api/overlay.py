@@ -29,7 +29,7 @@ G = TypeVar("G", bound=Hashable)
 V = TypeVar("V")
 
 MAX_COPIED = 250
-"""Up to this size, a copy takes less time than the slower lookups of an Overlay."""
+"""A mapping up to this size is copied, as lookups in an Overlay are slower than in a dict."""
 
 
 class Overlay(Mapping[str, V]):
@@ -173,19 +173,26 @@ class Grouping(Generic[G, V]):
     def of(self, items: Mapping[str, V]) -> Mapping[G, AbstractSet[str]]:
         """Return the keys in each group that has any. Neither groups nor keys have an order."""
         before, groups = self._last
-        toggled = defaultdict[G, set[str]](set)
-        for key, item in () if before else items.items():
-            for group in self._groups_of(item):
-                toggled[group].add(key)
-        for key in changed_keys(before, items) if before else ():
-            old = self._groups_of(before[key]) if key in before else ()
-            new = self._groups_of(items[key]) if key in items else ()
-            for group in () if old == new else {*old} ^ {*new}:
-                toggled[group].add(key)
-        if toggled:
+        if toggled := self._toggled(before, items):
             groups = dict(groups)
             for group, keys in toggled.items():
                 if members := groups.pop(group, set()) ^ keys:
                     groups[group] = members
         self._last = items, groups
         return groups
+
+    def _toggled(self, before: Mapping[str, V], items: Mapping[str, V]) -> Mapping[G, set[str]]:
+        """Return the keys that join or leave each group."""
+        toggled: dict[G, set[str]] = defaultdict(set)
+        if not before:  # the first call has nothing to compare
+            for key, item in items.items():
+                for group in self._groups_of(item):
+                    toggled[group].add(key)
+            return toggled
+        for key in changed_keys(before, items):
+            old = self._groups_of(before[key]) if key in before else ()
+            new = self._groups_of(items[key]) if key in items else ()
+            if old != new:
+                for group in {*old} ^ {*new}:
+                    toggled[group].add(key)
+        return toggled

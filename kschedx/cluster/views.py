@@ -146,7 +146,7 @@ class ClusterView:
         return self.grouped(lowest_priority)
 
     def nodes_with_free(self, amounts: Mapping[str, int]) -> list[NodeView]:
-        """Return the nodes on which no pod requests these amounts, in the order of `nodes`."""
+        """Return the nodes that have these amounts to spare, in the order of `nodes`."""
         needs = tuple([(name, need) for name, need in amounts.items() if need > 0])
         names = self.grouped(has_free, needs).get(True, ())
         return [self.nodes[name] for name in self.in_order(names)]

@@ -7,7 +7,7 @@ from kschedx.api import selectors
 from kschedx.api.core import Namespace
 from kschedx.api.kueue import ClusterQueue, ResourceFlavor, WorkloadPriorityClass
 from kschedx.api.numbers import parse_integer
-from kschedx.api.optional import GATED_BY, QUEUE_LABEL
+from kschedx.api.optional import GATED_BY, GROUP_SIZE, QUEUE_LABEL
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import PODS
 from kschedx.api.record import replace
@@ -27,7 +27,7 @@ from kschedx.explain.kueue.diagnosis import (
 )
 from kschedx.explain.kueue.evidence import AdmissionEvidence
 from kschedx.explain.kueue.manifest_changes import SETTINGS, affinity_diff, managing_step
-from kschedx.explain.kueue.owners import GROUP_LABEL, GROUP_SIZE, PRIORITY_LABEL, Queued
+from kschedx.explain.kueue.owners import GROUP_LABEL, PRIORITY_LABEL, Queued
 from kschedx.explain.kueue.rows import (
     check_rows,
     flavor_rows,

@@ -22,7 +22,6 @@ from kschedx.snapshot.snapshot import Snapshot
 
 ADMISSION_GATE: Final = f"{KUEUE_GROUP}/admission"
 GROUP_LABEL: Final = f"{KUEUE_GROUP}/pod-group-name"
-GROUP_SIZE: Final = f"{KUEUE_GROUP}/pod-group-total-count"
 PRIORITY_LABEL: Final = f"{KUEUE_GROUP}/priority-class"
 _LAST: Final = "9999-01-01T00:00:00Z"
 

@@ -94,7 +94,7 @@ class Rejections:
         charge(Units.NODE_OR_POD_PASSED * len(differing))
         self.nodes = nodes = cluster.nodes
         changed = list(filter(None, map(nodes.get, differing)))
-        for name in differing if len(changed) < len(differing) else ():
+        for name in differing:
             if name not in nodes:
                 self._forget(name)
         if len(self._by_view) > MAX_CACHED_VIEWS + len(nodes):
