@@ -66,7 +66,7 @@ generated: $(VENV)/.installed-dev
 	$(VENV)/bin/python -m tests.render.test_schema
 	$(VENV)/bin/python -m tests.render.test_screens
 	$(VENV)/bin/python -m tests.render.test_schedulers_page
-	$(VENV)/bin/python -m tests.gate.test_rule_table
+	$(VENV)/bin/python -m tests.check.test_rule_table
 	$(VENV)/bin/python -m tests.explain.test_diagnosis_table
 	$(VENV)/bin/python -m tests.render.test_options_page
 	$(VENV)/bin/python -m tests.test_transcripts

@@ -11,8 +11,8 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
 from kschedx.api.release import Release
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

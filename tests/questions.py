@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from unittest import mock
 
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cli.main import run
 from kschedx.reports.why import WhyReport
 from kschedx.snapshot.files.load import read_files

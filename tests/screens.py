@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from kschedx.cluster.rows import Label
+from kschedx.rows.row import Label
 
 _ROW = re.compile(rf"( +)({'|'.join(Label)})  +(?=\S)")
 _FIX = re.compile(r"  (\d+)\. ")

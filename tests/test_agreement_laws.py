@@ -17,8 +17,8 @@ from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.node import Node
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, Rollable
+from kschedx.check.delivery import ManifestChange
 from kschedx.cluster.ownership import Owner, pods_of
-from kschedx.gate.delivery import ManifestChange
 from kschedx.scenarios.drain.kubectl import DrainOptions
 from kschedx.scenarios.drain.report import DrainOutcome
 from kschedx.scenarios.rollout.change import (
@@ -30,7 +30,7 @@ from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.files.yaml_values import read_value
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Snapshot
-from tests.gate.sets import document, manifests
+from tests.check.sets import document, manifests
 from tests.questions import QUESTIONS, read_once
 
 _HAS_WORKLOAD = re.compile(r"""kind"?: "?(Deployment|StatefulSet|DaemonSet|Rollout|CloneSet)""")

@@ -14,7 +14,7 @@ from kschedx.api.core import ConfigMap
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.added_nodes import AddNode

@@ -8,19 +8,18 @@ from typing import Final
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.resource_pods import ResourcePods
 from kschedx.answers.targets import find_named, kind_meant
-from kschedx.api.errors import KschedxError
 from kschedx.api.kueue import KueueWorkload
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property, replace
 from kschedx.api.selectors import Selector
-from kschedx.api.words import agree, join_names
 from kschedx.api.workloads.workload import Workload
 from kschedx.autoscalers.factory import autoscaler_of
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import cached_property, replace
+from kschedx.base.words import agree, join_names
 from kschedx.cluster.clock import latest_time
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import Owner, owner_of
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.kueue_integrations import integration_of
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.kueue.clauses import workloads_read
@@ -41,6 +40,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import AddNodeSelector, DropNodeSelector
 from kschedx.fixes.fix import Fix
 from kschedx.reports.why import WhyReport
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.kinds import KUEUE
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -10,34 +10,34 @@ from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.api.node import Node
 from kschedx.api.optional import QUEUE_LABEL
-from kschedx.api.record import replace
-from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Rollable, Workload
-from kschedx.cluster.missing_facts import assumed_no_quota
-from kschedx.cluster.ownership import Owner
-from kschedx.cluster.references import ObjectName
-from kschedx.gate.additions import assumed_additions
-from kschedx.gate.applied import Applied
-from kschedx.gate.assumed_cluster import assumption, own_clusters, with_base, without_cluster_fixes
-from kschedx.gate.baseline import with_current_names
-from kschedx.gate.check import Simulators, compare_with_base, merge_both_cases, run_rules
-from kschedx.gate.delivery import (
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
+from kschedx.check.additions import assumed_additions
+from kschedx.check.applied import Applied
+from kschedx.check.assumed_cluster import assumption, own_clusters, with_base, without_cluster_fixes
+from kschedx.check.baseline import with_current_names
+from kschedx.check.check import Simulators, compare_with_base, merge_both_cases, run_rules
+from kschedx.check.delivery import (
     ManifestChange,
     UncheckedInput,
     find_unknown_removals,
     plan_delivery,
 )
-from kschedx.gate.findings import Checked, CheckOutcome, Finding, worse_than
-from kschedx.gate.pod_sets import resources_in
-from kschedx.gate.rules.already_failing import AlreadyFailing
-from kschedx.gate.rules.cannot_lose_a_node import CannotLoseANode
-from kschedx.gate.rules.field_conflict import FieldConflict
-from kschedx.gate.rules.not_checked import NotChecked
-from kschedx.gate.rules.replicas_reset import ReplicasReset
-from kschedx.gate.rules.table import RULE, is_error, outcome_of
-from kschedx.gate.settings import CheckSettings
-from kschedx.gate.suspects import with_fields
-from kschedx.gate.targets import NEW
+from kschedx.check.findings import Checked, CheckOutcome, Finding, worse_than
+from kschedx.check.pod_sets import resources_in
+from kschedx.check.rules.already_failing import AlreadyFailing
+from kschedx.check.rules.cannot_lose_a_node import CannotLoseANode
+from kschedx.check.rules.field_conflict import FieldConflict
+from kschedx.check.rules.not_checked import NotChecked
+from kschedx.check.rules.replicas_reset import ReplicasReset
+from kschedx.check.rules.table import RULE, is_error, outcome_of
+from kschedx.check.settings import CheckSettings
+from kschedx.check.suspects import with_fields
+from kschedx.check.targets import NEW
+from kschedx.cluster.missing_facts import assumed_no_quota
+from kschedx.cluster.ownership import Owner
+from kschedx.cluster.references import ObjectName
 from kschedx.reports.check import CheckReport
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.snapshot.files.manifests import Manifests

@@ -7,13 +7,13 @@ from itertools import chain
 from typing import TypeVar
 
 from kschedx.answers.finding_places import FindingPlaces
-from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
-from kschedx.api.words import join_all, join_names
-from kschedx.cluster.rows import Label, Row
-from kschedx.gate.delivery import ManifestChange
-from kschedx.gate.findings import CheckOutcome, Finding
+from kschedx.base.record import Record, replace
+from kschedx.base.words import join_all, join_names
+from kschedx.check.delivery import ManifestChange
+from kschedx.check.findings import CheckOutcome, Finding
 from kschedx.reports.check import CheckReport, Coverage
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.repository.clusters import (
     Cluster,

@@ -10,22 +10,22 @@ from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.targets import find_node
 from kschedx.answers.upgrade import describe_timing
-from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import EXISTS, Selector
 from kschedx.api.webhooks import ValidatingWebhookConfiguration
-from kschedx.api.words import OnProgress, format_count, join_names, no_progress
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import OnProgress, format_count, join_names, no_progress
 from kschedx.cluster.clock import Timing, format_duration
 from kschedx.cluster.mutations.addition import AdditionSource, additions_of, assumptions_on
 from kschedx.cluster.pools import pools_of
-from kschedx.cluster.rows import Label, Row, within_card
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.drains import not_cordoned
 from kschedx.fixes.fix import Fixes
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.rows.row import Label, Row, within_card
 from kschedx.scenarios.drain.blocked_pods import blocked_summary
 from kschedx.scenarios.drain.damage import end_state_beyond_blockers
 from kschedx.scenarios.drain.description import describe

@@ -7,14 +7,13 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY, PODS
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import agree, few_names, format_count, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count, noun_and_names
 from kschedx.cluster.events import events_of
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import controllers
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.cluster.workload import refused_workloads
@@ -24,6 +23,7 @@ from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.manual import reading_step
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.reports.why import WhyReport
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.kinds import APPLIED
 from kschedx.snapshot.snapshot import Snapshot, key_of

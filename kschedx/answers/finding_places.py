@@ -7,12 +7,12 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from kschedx.api.json_patch import Operation, escape_key
-from kschedx.api.record import replace
-from kschedx.api.words import join_all
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import replace
+from kschedx.base.words import join_all
+from kschedx.check.findings import Finding
 from kschedx.fixes.edits.edit import Step
 from kschedx.fixes.fix import Fix
-from kschedx.gate.findings import Finding
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.files.field_path import Address, ManifestField
 from kschedx.snapshot.repository.builds import Name, PlainFiles
 from kschedx.snapshot.repository.clusters import Cluster

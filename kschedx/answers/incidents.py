@@ -5,8 +5,8 @@ from typing import Final, NamedTuple
 
 from kschedx.api.event import Event
 from kschedx.api.node import Node
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, all_nodes, few_names, format_count
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import agree, all_nodes, few_names, format_count
 from kschedx.cluster.clock import age_of, format_roughly
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.pools import Pool, pools_of

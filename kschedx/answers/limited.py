@@ -6,8 +6,8 @@ from typing import Concatenate, ParamSpec, TypeVar
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.work import WorkLimit, has_limit
+from kschedx.base.record import replace
+from kschedx.base.work import WorkLimit, has_limit
 from kschedx.reports.report import Report
 from kschedx.snapshot.snapshot import Snapshot
 

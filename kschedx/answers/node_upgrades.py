@@ -9,9 +9,9 @@ AKS: https://learn.microsoft.com/azure/aks/upgrade-aks-node-pools-rolling
 from collections.abc import Sequence
 
 from kschedx.answers.drain import DrainPlan
-from kschedx.api.errors import UsageError
 from kschedx.api.node import Node
-from kschedx.api.record import Record, replace
+from kschedx.base.errors import UsageError
+from kschedx.base.record import Record, replace
 from kschedx.cluster.placement import ZONE
 from kschedx.ecosystem.node_groups import SERVICES
 from kschedx.scenarios.drain.kubectl import DrainOptions

@@ -13,10 +13,10 @@ from kschedx.answers.incidents import with_incidents
 from kschedx.answers.overview_remedies import pods_of_row, with_placed_count, with_remedies
 from kschedx.answers.replay import AllReplays
 from kschedx.answers.targets import find_target
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property, replace
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import cached_property, replace
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.names import BARE_POD, top_workload
 from kschedx.cluster.operators import find_object

@@ -6,18 +6,18 @@ from typing import Final
 
 from kschedx.answers.overview_remedies import MAX_PODS_TO_SIMULATE, for_all_workloads, pods_of_row
 from kschedx.answers.replay import AllReplays
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, format_count
-from kschedx.api.work import SearchKind, all_or_nothing
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count
+from kschedx.base.work import SearchKind, all_or_nothing
 from kschedx.cluster.names import BARE_POD, top_workload
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.manual import NO_FIX
 from kschedx.reports.overview import OverviewRow
 from kschedx.reports.why import WhyReport
+from kschedx.rows.row import Label, Row
 
 AnswerFor = Callable[[str], WhyReport]
 """The function that answers `why` for a target, with fixes."""

@@ -6,13 +6,12 @@ from typing import Final
 
 from kschedx.answers.replay import AllReplays, Replay
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import format_count
-from kschedx.api.work import MAX_EXTRA_WORK
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.base.record import replace
+from kschedx.base.words import format_count
+from kschedx.base.work import MAX_EXTRA_WORK
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_kinds import is_one_computer
-from kschedx.cluster.rows import Label, Row, simulated
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.engine.scheduler import Ability
@@ -32,6 +31,7 @@ from kschedx.fixes.order import only_adds_room
 from kschedx.fixes.outcome_rows import scheduled_pods
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.reports.overview import Forecast, OverviewRow
+from kschedx.rows.row import Label, Row, simulated
 from kschedx.simulate.outcome import Outcome
 from kschedx.simulate.placing import work_to_place
 from kschedx.snapshot.snapshot import Snapshot

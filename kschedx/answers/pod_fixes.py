@@ -10,16 +10,15 @@ from typing import Final
 from kschedx.answers.unknown_fields import may_offer
 from kschedx.api.pod import PodTemplate
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import join_names
 from kschedx.api.workloads.named_pod import with_copied_resources
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import join_names
 from kschedx.cluster.mutations.new_pod import replacement_of
 from kschedx.cluster.needs import RETRY_SECONDS, NeedKind
 from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.revisions import is_first_of_revision
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER
 from kschedx.ecosystem.service_pods import service_of
 from kschedx.engine.scheduler import Ability, Scheduler
@@ -56,6 +55,7 @@ from kschedx.fixes.order import ROLLBACK_PLACE, in_order, with_needless_last
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.fixes.temptations import temptations
+from kschedx.rows.row import Label, Row
 from kschedx.simulate.outcome import StopCode
 from kschedx.snapshot.group_members import group_creator
 
@@ -435,7 +435,7 @@ class PodFixSearch(Record, dict=True):
 
         if (pods := ResourceFields.of(edit.owner, pod, cluster.snapshot).pods) is None:
             return None
-        from kschedx.gate.pod_set_change import changed_template
+        from kschedx.check.pod_set_change import changed_template
 
         spec = changed_template(PodTemplate(spec=pod.spec), None, pods).spec
         new = replace(pod, spec=with_copied_resources(pod.spec, spec))

@@ -9,16 +9,15 @@ from kschedx.answers.resource_pods import find_resource
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import GROUP_KINDS, find_named, find_target, kind_meant
 from kschedx.answers.why import WhyQuestion
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup, Queue, VolcanoJob
-from kschedx.api.words import OnProgress, few_names, join_names, no_progress
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import OnProgress, few_names, join_names, no_progress
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.pod_groups import group_of_job, unread_kinds
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.batch import Batch
 from kschedx.engine.scheduler import Ability, Scheduler
@@ -28,6 +27,7 @@ from kschedx.fixes import checks
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.reports.pod_groups import PodGroupReport, QueueReport
 from kschedx.reports.queues import QueueRow
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _MAX_FIXES: Final = 3

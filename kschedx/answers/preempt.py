@@ -14,18 +14,17 @@ from kschedx.answers.replay import AllReplays
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named
 from kschedx.answers.why import WhyQuestion, admissions_of, why
-from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
-from kschedx.api.words import join_names
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import join_names
 from kschedx.cluster.accounting import resize_may_evict
 from kschedx.cluster.names import top_workload
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.references import PodReference
-from kschedx.cluster.rows import in_label_order
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.engine.scheduler import Ability
@@ -40,6 +39,7 @@ from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm_rows import eviction_rows
 from kschedx.reports.preempt import PreemptReport, dry_run_report
 from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
+from kschedx.rows.row import in_label_order
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_CLASSES_IN_HINT: Final = 20

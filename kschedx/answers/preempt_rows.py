@@ -3,11 +3,10 @@
 from collections.abc import Iterator
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, join_names
 from kschedx.cluster.names import workload_kind_and_name
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label, Row, in_label_order
 from kschedx.explain.diagnoses.scheduler.undecided import quoted_error
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.remark import ignored_fields_sentence
@@ -16,6 +15,7 @@ from kschedx.fixes.harm_rows import eviction_rows, priority_rows
 from kschedx.fixes.outcome_rows import what_stops_the_rest, why_uncertain
 from kschedx.reports.preempt import PreemptReport
 from kschedx.reports.victims import EvictedPod, HigherPriority
+from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome
 
 

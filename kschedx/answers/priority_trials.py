@@ -6,9 +6,9 @@ from typing import Final
 from kschedx.answers.replay import Replay
 from kschedx.answers.setup import Setup
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.mutations.new_pod import recreated
 from kschedx.cluster.names import workload_name
 from kschedx.cluster.ownership import pods_of, template_owner

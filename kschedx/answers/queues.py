@@ -7,11 +7,11 @@ from collections import Counter
 
 from kschedx.answers.pod_groups import notes_of, require_batch_kinds
 from kschedx.answers.setup import Setup
-from kschedx.api.errors import KschedxError
 from kschedx.api.kueue import ClusterQueue, LocalQueue
-from kschedx.api.record import replace
 from kschedx.api.volcano import Queue
-from kschedx.api.words import OnProgress, format_count, no_progress
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import OnProgress, format_count, no_progress
 from kschedx.reports.queues import ClusterQueueRow, FlavorQuota, QueueRow, QueuesReport
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -12,12 +12,12 @@ from kschedx.answers.setup import Setup, control_plane
 from kschedx.answers.unknown_fields import only_certain, within_known
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
-from kschedx.api.spread import ParallelMap, split_into_parts
-from kschedx.api.words import OnProgress, no_progress
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.autoscalers.factory import Autoscaling, autoscaling_of
+from kschedx.base.parallel import ParallelMap, split_into_parts
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cluster.needs import Need
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.views import ClusterView

@@ -6,13 +6,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kschedx.answers.check_repository import RenderedRepository
 from kschedx.answers.finding_places import first_wish
-from kschedx.api.errors import KschedxError
-from kschedx.api.record import Record, replace
-from kschedx.api.words import has_hidden_characters, join_names
-from kschedx.cluster.rows import Label
-from kschedx.gate.delivery import ManifestChange
-from kschedx.gate.findings import Finding, Severity
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import has_hidden_characters, join_names
+from kschedx.check.delivery import ManifestChange
+from kschedx.check.findings import Finding, Severity
 from kschedx.reports.check import CheckReport
+from kschedx.rows.row import Label
 from kschedx.snapshot.repository.clusters import Cluster
 from kschedx.snapshot.repository.origins import Edits
 from kschedx.snapshot.repository.patches import unified_diff

@@ -5,14 +5,14 @@ The resource itself need not be in the snapshot, because its pods' owner referen
 
 from collections.abc import Mapping, Sequence
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
-from kschedx.api.similar import closest_names, did_you_mean
-from kschedx.api.words import join_names
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.base.words import join_names
 from kschedx.cluster.operators import Operated, operator_of, operators_of_pod, pause_of
 from kschedx.cluster.owners import owners_of
 from kschedx.cluster.ownership import Owner, controllers
@@ -68,7 +68,7 @@ class ResourcePods(Record):
 
     def _lacking(self, snapshot: Snapshot, living: Sequence[Pod]) -> int:
         """Return how many more pods the resource asks for, if its kind keeps them running."""
-        from kschedx.gate.pod_sets import pod_sets_of, resources_in, whole_of
+        from kschedx.check.pod_sets import pod_sets_of, resources_in, whole_of
 
         owner = self.owner
         kind = kind_of(f"{owner.group}/", owner.kind)

@@ -2,7 +2,7 @@
 
 from kschedx.answers.setup import Setup
 from kschedx.answers.targets import find_pod_named
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.engine.scheduler import Ability
 from kschedx.explain.replay import as_new_pod
 from kschedx.reports.score import ScoreReport, score_report

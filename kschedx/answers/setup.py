@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.autoscalers.factory import Autoscaling, autoscaling_of
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import Record, field, replace
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.schedulers import BY_DOMAIN, SCHEDULERS, UNLISTED, KubeBased
 from kschedx.engine.scheduler import Ability, Scheduler
+from kschedx.rows.row import Label, Row
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.factory import engine_of, make_schedulers, release_of
 from kschedx.schedulers.kube.configuration import DEFAULT_SCHEDULER, KubeBasedName

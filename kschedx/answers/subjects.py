@@ -10,18 +10,18 @@ from kschedx.answers.resource_pods import ResourcePods
 from kschedx.answers.setup import control_plane_of
 from kschedx.answers.targets import find_named, find_node, kind_meant
 from kschedx.api.core import Namespace
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.node import Node
 from kschedx.api.pod import ClaimVolume, Pod, PodSpec, Toleration, Volume
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.events import latest_event
@@ -29,7 +29,6 @@ from kschedx.cluster.mutations.new_pod import admit_copy, next_pod_of
 from kschedx.cluster.ownership import Owner, pods_by_owner, pods_of
 from kschedx.cluster.pod_creation import namespace_deletion
 from kschedx.cluster.revisions import previous_revision
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.workload import (
     WorkloadState,
     cron_job_of,
@@ -54,6 +53,7 @@ from kschedx.fixes.edits.rollback import UndoRollout
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.order import sort_key
 from kschedx.fixes.outcomes import Outcomes
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot, key_of
 

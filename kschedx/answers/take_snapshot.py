@@ -8,13 +8,13 @@ from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.answers.setup import Setup
-from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
 from kschedx.api.volcano import PodGroup
-from kschedx.api.words import OnProgress, no_progress
+from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, replace
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.revisions import with_template_facts
 from kschedx.cluster.views import ClusterView

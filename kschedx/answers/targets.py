@@ -4,14 +4,14 @@ from collections.abc import Collection, Iterable, Sequence
 from typing import Final, TypeVar
 
 from kschedx.api.core import Namespace
-from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.optional import POD_GROUP, QUEUE, VOLCANO_JOB
 from kschedx.api.pod import Pod
-from kschedx.api.similar import closest_names, did_you_mean
-from kschedx.api.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.base.words import MAX_NAMES_LISTED, format_count, join_names
 from kschedx.cluster.names import short_node_names, workload_kind_and_name
 from kschedx.cluster.ownership import pods_of
 from kschedx.cluster.workload_progress import added_manifest

@@ -6,9 +6,9 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import replace
 from kschedx.api.storage import CSIStorageCapacity, PersistentVolumeClaim
-from kschedx.api.words import few_names
+from kschedx.base.record import replace
+from kschedx.base.words import few_names
 from kschedx.cluster.events import events_of
 from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import template_owner, workload_kind

@@ -7,14 +7,15 @@ from typing import Final
 
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field, replace
-from kschedx.api.spread import ParallelMap, map_sequentially
-from kschedx.api.words import agree, few_names, join_names
 from kschedx.api.workloads.workload import Rollable, Scalable, Workload, as_rollable
+from kschedx.base.errors import KschedxError
+from kschedx.base.parallel import ParallelMap, map_sequentially
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import agree, few_names, join_names
+from kschedx.check.findings import Suspect
 from kschedx.cluster.clock import Timing, format_duration, grace_period
 from kschedx.cluster.mutations.addition import assumptions_on
 from kschedx.cluster.mutations.new_pod import assumption_on_webhooks, next_pod_of
@@ -25,14 +26,13 @@ from kschedx.cluster.ownership import (
 )
 from kschedx.cluster.pod_creation import invalid_resources
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label, Row, in_label_order, within_card
 from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.fixes import checks
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix, Fixes
-from kschedx.gate.findings import Suspect
 from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.reports.upgrade import RolloutReport
+from kschedx.rows.row import Label, Row, in_label_order, within_card
 from kschedx.scenarios.rollout.change import (
     RESTARTED,
     action_of,
@@ -305,7 +305,7 @@ def _with_fixes_for_harm(report: RolloutReport, rollout: StuckRollout) -> Rollou
 
 
 def _suspects(stuck: StuckRollout) -> tuple[Suspect, ...]:
-    from kschedx.gate.suspects import of_diagnosis
+    from kschedx.check.suspects import of_diagnosis
 
     found = None if stuck.run.thieves else stuck.pending  # another pod is at fault then
     return () if found is None else of_diagnosis(found.diagnosis, found.evidence)

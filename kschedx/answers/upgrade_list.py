@@ -14,11 +14,11 @@ from kschedx.answers.upgrade import (
     shared_rows,
     simulate_upgrade,
 )
-from kschedx.api.errors import KschedxError
-from kschedx.api.record import replace
-from kschedx.api.spread import map_sequentially, split_into_parts
-from kschedx.api.words import OnProgress, few_names, format_count, no_progress
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.errors import KschedxError
+from kschedx.base.parallel import map_sequentially, split_into_parts
+from kschedx.base.record import replace
+from kschedx.base.words import OnProgress, few_names, format_count, no_progress
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.ownership import (
     Owner,
@@ -26,11 +26,11 @@ from kschedx.cluster.ownership import (
     unread_workloads,
 )
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import in_label_order
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.reports.report import is_warning
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
+from kschedx.rows.row import in_label_order
 from kschedx.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.scenarios.rollout.change import (
     default_change,

@@ -5,26 +5,26 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import not_simulated, simulate_together
-from kschedx.api.errors import KschedxError, UsageError
-from kschedx.api.record import Record, replace
-from kschedx.api.words import as_sentence, join_names
 from kschedx.api.workloads.workload import Rollable, runs_to_completion
-from kschedx.cluster.ownership import Owner
-from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label, Row, in_label_order
-from kschedx.fixes.fix import Fix
-from kschedx.gate.applied import apply_non_workloads
-from kschedx.gate.delivery import (
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import as_sentence, join_names
+from kschedx.check.applied import apply_non_workloads
+from kschedx.check.delivery import (
     Delivery,
     ManifestChange,
     UncheckedInput,
     find_unknown_removals,
     plan_delivery,
 )
-from kschedx.gate.refusals import conflict_message, refusal_message, refusals_with_fixes
-from kschedx.gate.targets import NEW, CheckTarget
+from kschedx.check.refusals import conflict_message, refusal_message, refusals_with_fixes
+from kschedx.check.targets import NEW, CheckTarget
+from kschedx.cluster.ownership import Owner
+from kschedx.cluster.references import ObjectName
+from kschedx.fixes.fix import Fix
 from kschedx.reports.report import is_warning
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
+from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.scenarios.summary import Summary
 from kschedx.snapshot.kinds import ROLLABLE_KINDS

@@ -8,14 +8,17 @@ from kschedx.answers.targets import find_of_kind
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import not_simulated
 from kschedx.answers.upgrade_manifests import Selection, simulate_manifests
-from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.json_patch import as_document
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import Record, replace
-from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.record import Record, replace
+from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.check.delivery import ManifestChange
+from kschedx.check.pod_sets import resources_in
+from kschedx.check.refusals import refusal_message
 from kschedx.cluster.operated.places import Place
 from kschedx.cluster.operated.pod_requests import raised_limits, refused_request
 from kschedx.cluster.operated.pod_sets import with_value
@@ -26,9 +29,6 @@ from kschedx.ecosystem.compared_operators import COMPARED
 from kschedx.ecosystem.custom_resources import pod_making_kind
 from kschedx.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS, RESOURCES
 from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
-from kschedx.gate.delivery import ManifestChange
-from kschedx.gate.pod_sets import resources_in
-from kschedx.gate.refusals import refusal_message
 from kschedx.reports.settled import Settled
 from kschedx.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
 from kschedx.scenarios.rollout.change import (

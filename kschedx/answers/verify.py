@@ -7,7 +7,7 @@ from typing import Final
 from kschedx.answers.setup import Setup
 from kschedx.api.node import Node
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.words import OnProgress, no_progress
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.references import PodReference

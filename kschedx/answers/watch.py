@@ -14,8 +14,8 @@ from kschedx.answers.setup import Setup
 from kschedx.answers.subjects import faulty_workloads
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
-from kschedx.api.record import replace
-from kschedx.api.spread import ParallelMap, map_sequentially
+from kschedx.base.parallel import ParallelMap, map_sequentially
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.views import ClusterView

@@ -25,22 +25,21 @@ from kschedx.answers.subjects import (
 )
 from kschedx.answers.targets import find_node, find_target, means_all_pods, with_kind
 from kschedx.api.core import Namespace
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.spread import ParallelMap, map_sequentially
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import OnProgress, agree, no_progress, noun_and_names
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import PodOwner
+from kschedx.base.errors import KschedxError
+from kschedx.base.parallel import ParallelMap, map_sequentially
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import OnProgress, agree, no_progress, noun_and_names
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.names import BARE_POD, top_workload
 from kschedx.cluster.references import PodReference
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.surroundings import Surroundings
 from kschedx.cluster.workload import jobs_of
 from kschedx.explain.explanation import (
@@ -60,6 +59,7 @@ from kschedx.explain.situation import FITS_NO_NODE, Situation
 from kschedx.explain.template_faults import template_faults_first
 from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.reports.why import WhyReport
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.bare_names import BARE_KINDS
 from kschedx.snapshot.kinds import KUEUE
 from kschedx.snapshot.other_objects import with_full_kind

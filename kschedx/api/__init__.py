@@ -1,4 +1,1 @@
-"""Python types for Kubernetes objects, quantities, selectors and releases.
-
-This package imports no other package of kschedx.
-"""
+"""Python types for Kubernetes objects, quantities, selectors, patches and releases."""

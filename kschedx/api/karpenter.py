@@ -13,8 +13,8 @@ from kschedx.api.meta import Condition, Object, ObjectMeta, Struct
 from kschedx.api.node import Taint
 from kschedx.api.numbers import Int32
 from kschedx.api.quantity import Quantity
-from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelectorRequirement
+from kschedx.base.record import replace
 
 Amounts = dict[str, Quantity]
 

@@ -5,11 +5,11 @@ from typing import Final, Self
 import msgspec
 from msgspec.structs import force_setattr
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Condition, Object, StringMap, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.quantity import Quantity
-from kschedx.api.record import replace
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 
 NO_SCHEDULE: Final = "NoSchedule"
 NO_EXECUTE: Final = "NoExecute"

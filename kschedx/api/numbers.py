@@ -9,7 +9,7 @@ from typing import Annotated, Final
 
 import msgspec
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 
 MAX_INT32: Final = 2**31 - 1
 MIN_INT64: Final = -(2**63)

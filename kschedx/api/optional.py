@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final
 
-from kschedx.api.deferred import DeferredClass
 from kschedx.api.meta import Object
+from kschedx.base.deferred import DeferredClass
 
 if TYPE_CHECKING:
     from kschedx.api import devices, kueue, volcano

@@ -9,10 +9,10 @@ from typing import Annotated, Any, Final, TypeVar
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Struct
 from kschedx.api.numbers import Int32, Int64
 from kschedx.api.pod import NodeAffinity, TopologySpreadConstraint
+from kschedx.base.errors import KschedxError
 
 
 class PluginArgs(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):

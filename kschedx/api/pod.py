@@ -10,9 +10,9 @@ from msgspec.structs import force_setattr
 from kschedx.api.meta import Condition, LabelSelector, Object, ObjectMeta, StringMap, Struct
 from kschedx.api.numbers import Int32, Int64
 from kschedx.api.quantity import Quantity, is_quantity
-from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelector, PreferredSchedulingTerm
 from kschedx.api.storage import PersistentVolumeClaimTemplate
+from kschedx.base.record import replace
 
 ResourceList = dict[str, Quantity]
 

@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from kschedx.api.pod import PodSpec
-from kschedx.api.record import Record
 from kschedx.api.scheduling import PREEMPT_NEVER
+from kschedx.base.record import Record
 
 
 class Trait(enum.Enum):

@@ -4,7 +4,6 @@ import math
 from collections.abc import Mapping
 from typing import Final
 
-from kschedx.api.errors import KschedxError, UsageError
 from kschedx.api.feature_gates import (
     DEVICE_GATES,
     HISTORIES,
@@ -13,9 +12,10 @@ from kschedx.api.feature_gates import (
     is_on_by_default,
     states_until,
 )
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record, field
-from kschedx.api.similar import closest_names
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, field
+from kschedx.base.similar import closest_names
 
 OLDEST: Final = 30
 NEWEST: Final = 38

@@ -9,9 +9,9 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Struct
 from kschedx.api.numbers import Int64
+from kschedx.base.errors import KschedxError
 
 
 class ServiceAffinity(Struct, frozen=True):

@@ -11,7 +11,6 @@ from collections.abc import Hashable, Iterator, Mapping
 from functools import lru_cache
 from typing import Final, Self
 
-from kschedx.api.errors import UsageError
 from kschedx.api.label_syntax import (
     WORDING,
     go_quote,
@@ -20,10 +19,11 @@ from kschedx.api.label_syntax import (
     label_key_error,
     label_value_error,
 )
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement, Struct
 from kschedx.api.numbers import Int32, parse_integer
-from kschedx.api.record import replace
+from kschedx.base.errors import UsageError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 
 IN: Final = "In"
 NOT_IN: Final = "NotIn"

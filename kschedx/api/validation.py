@@ -4,8 +4,8 @@ from typing import Any, Final, Self
 
 import msgspec
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 
 IMMUTABLE: Final = "cannot be changed"
 _FREE_TEXT: Final = frozenset(

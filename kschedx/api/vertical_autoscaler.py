@@ -8,12 +8,12 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple, Self
 
 from kschedx.api.horizontal_autoscaler import ScaleTarget
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object, Struct
 from kschedx.api.numbers import Int32
 from kschedx.api.pod import Pod, ResourceList
 from kschedx.api.quantity import CPU, MEMORY, Quantity, amount, nano
-from kschedx.api.record import replace
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 
 VPA_UPDATES: Final = "vpaUpdates"
 """The annotation that lists what a VerticalPodAutoscaler has set in a pod."""

@@ -7,9 +7,9 @@ from typing import Protocol
 from kschedx.api.karpenter import InstanceType
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
 from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.autoscalers.shortfalls import NodePoolShortfall
+from kschedx.base.record import Record
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.views import ClusterView
 

@@ -7,10 +7,10 @@ from typing import Final
 from kschedx.api.karpenter import Amounts, EC2NodeClass, InstanceType, NodePool, Offering
 from kschedx.api.node import Node
 from kschedx.api.quantity import CPU, whole
-from kschedx.api.record import Record, replace
 from kschedx.api.selectors import EXISTS, IN, NodeSelectorRequirement
 from kschedx.autoscalers.karpenter.machines import ParsedInstanceType, parse_instance_type
 from kschedx.autoscalers.reasons import Why
+from kschedx.base.record import Record, replace
 from kschedx.ecosystem.karpenter import (
     AWS,
     CAPACITY_TYPE,

@@ -4,10 +4,10 @@ from collections.abc import Callable, Iterator, Sequence
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.autoscalers.shortfalls import NodePoolShortfall
+from kschedx.base.record import cached_property, replace
 from kschedx.cluster.views import ClusterView
 
 

@@ -11,9 +11,9 @@ from kschedx.api.core import ConfigMap
 from kschedx.api.karpenter import NodePool
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
-from kschedx.api.words import OnProgress, no_progress
 from kschedx.autoscalers.autoscaler import Autoscaler, AutoscalerSettings
+from kschedx.base.record import Record
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.pools import autoscaler_status
 from kschedx.cluster.views import ClusterView

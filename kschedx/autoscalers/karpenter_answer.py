@@ -8,9 +8,6 @@ from typing import Final
 from kschedx.api.karpenter import READY_CONDITIONS, NodePool, NodePoolCondition
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod, PodCondition
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import OnProgress, no_progress
-from kschedx.api.work import extra_work_limit
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler, new_names
 from kschedx.autoscalers.catalogue import Catalogue
 from kschedx.autoscalers.karpenter import upstream_messages as messages
@@ -35,6 +32,9 @@ from kschedx.autoscalers.scale_up import (
     ScaleUp,
 )
 from kschedx.autoscalers.shortfalls import NodePoolShortfall
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import OnProgress, no_progress
+from kschedx.base.work import extra_work_limit
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.views import ClusterView

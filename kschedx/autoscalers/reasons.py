@@ -5,7 +5,7 @@ from __future__ import annotations
 import enum
 from enum import auto
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.engine.causes.cause import Cause
 
 

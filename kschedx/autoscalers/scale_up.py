@@ -8,8 +8,8 @@ from typing import Final
 
 from kschedx.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
 from kschedx.autoscalers.reasons import Reason, Why
+from kschedx.base.record import Record
 from kschedx.ecosystem.event_phrases import Meaning, phrases_in
 
 OTHERS: Final = "(others)"

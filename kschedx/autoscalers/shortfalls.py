@@ -1,6 +1,6 @@
 """What a NodePool lacks to add a node for a pod. Its fixes are made from that."""
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 
 
 class MoreValues(Record):

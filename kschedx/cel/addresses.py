@@ -13,7 +13,7 @@ from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network, ip_add
 from typing import Final
 
 from kschedx.api.label_syntax import go_quote
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
 from kschedx.cel.values import Format, Optional, Url, is_valid
 

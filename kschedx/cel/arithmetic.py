@@ -11,8 +11,8 @@ import re
 from collections.abc import Callable
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.numbers import parse_integer
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cel import times
 from kschedx.cel.errors import EvaluationError
 from kschedx.cel.values import (

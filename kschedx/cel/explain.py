@@ -1,7 +1,7 @@
 """Explains a CEL result: which subexpression decided it, and from which device values."""
 
 from kschedx.api.label_syntax import go_quote
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cel import tree
 from kschedx.cel.checker import children
 from kschedx.cel.errors import CelError

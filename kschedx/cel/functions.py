@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.cel import addresses, lists, strings, times
 from kschedx.cel.arithmetic import convert
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError

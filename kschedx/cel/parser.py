@@ -10,7 +10,7 @@ import sys
 import unicodedata
 from typing import Final, NamedTuple
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cel import tree
 from kschedx.cel.errors import NotEvaluatedError, SourceError
 from kschedx.cel.macros import expand_macro

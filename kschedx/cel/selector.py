@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.api.devices import Device as PublishedDevice
 from kschedx.api.devices import DeviceAttribute
-from kschedx.api.record import Record, cached_property, field
+from kschedx.base.record import Record, cached_property, field
 from kschedx.cel.errors import (
     CompileError,
     EvaluationError,

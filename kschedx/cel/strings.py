@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import Final
 
 from kschedx.api.label_syntax import go_quote
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cel import regex, times
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
 from kschedx.cel.values import (

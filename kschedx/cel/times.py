@@ -10,7 +10,7 @@ from collections.abc import Callable
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cel.errors import EvaluationError
 from kschedx.cel.values import NO_OVERLOAD, Duration, Timestamp, fits_int64
 

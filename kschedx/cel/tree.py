@@ -2,7 +2,7 @@
 
 from typing import NamedTuple
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 
 
 class SourcePosition(NamedTuple):

@@ -8,8 +8,8 @@ from __future__ import annotations
 
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 
 
 class Type(Record):

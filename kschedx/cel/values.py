@@ -19,9 +19,9 @@ from ipaddress import IPv4Address, IPv4Network, IPv6Address, IPv6Network
 from typing import Final
 
 from kschedx.api.label_syntax import go_quote
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import QuantityError, nano
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.cel.errors import EvaluationError, NotEvaluatedError
 
 NO_OVERLOAD: Final = "no such overload"

@@ -8,7 +8,7 @@ from contextlib import ExitStack, contextmanager
 from functools import cached_property
 from typing import TYPE_CHECKING, TypeVar
 
-from kschedx.api.words import OnProgress, no_progress
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import Display, PageFormat, Sources
 from kschedx.cli.progress import progress_bar
@@ -91,7 +91,7 @@ class AnswerWriter:
 
     def _in_width(self, style: Style) -> Style:
         """Keep the width of the beginning, although the window may have changed since."""
-        from kschedx.api.record import replace
+        from kschedx.base.record import replace
 
         return replace(style, width=self._style.width) if self._written else style
 

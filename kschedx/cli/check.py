@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING, Annotated, Final
 import typer
 
 from kschedx import __version__
-from kschedx.api.errors import KschedxError, UsageError
-from kschedx.api.words import printable
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.words import printable
 from kschedx.cli.command_line import options_for_other_input
 from kschedx.cli.completion import complete_file
 from kschedx.cli.habits import check_hint, no_manifests
@@ -36,8 +36,8 @@ from kschedx.cli.reading import refuse_stdin_twice
 from kschedx.cli.writing import EXIT_FINDING, write_report
 
 if TYPE_CHECKING:
-    from kschedx.gate.findings import Finding
-    from kschedx.gate.settings import CheckSettings
+    from kschedx.check.findings import Finding
+    from kschedx.check.settings import CheckSettings
     from kschedx.reports.check import CheckReport
 
 _NODES: Final = 3
@@ -305,7 +305,7 @@ def check(
 
 def _with_options(report: "CheckReport", options: Sequence[str]) -> "CheckReport":
     """Add the user's options to the commands that check rendered manifests."""
-    from kschedx.api.record import replace
+    from kschedx.base.record import replace
 
     findings = (
         replace(finding, command=f"{finding.command} {shlex.join(options)}")
@@ -317,8 +317,8 @@ def _with_options(report: "CheckReport", options: Sequence[str]) -> "CheckReport
 
 
 def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
-    from kschedx.api.record import replace
-    from kschedx.gate.settings import FILE, CheckSettings, settings_from
+    from kschedx.base.record import replace
+    from kschedx.check.settings import FILE, CheckSettings, settings_from
     from kschedx.snapshot.files.yaml_values import read_value
 
     if ignored and path is not None:
@@ -334,7 +334,7 @@ def _settings(path: str | None, *, ignored: bool) -> "CheckSettings":
 
 
 def _read_baseline(path: str | None) -> "list[Finding]":
-    from kschedx.gate import baseline
+    from kschedx.check import baseline
     from kschedx.snapshot.files.yaml_values import read_value
 
     if path is None:
@@ -352,8 +352,8 @@ def _write_baseline(report: "CheckReport", path: str) -> "CheckReport":
 
     Return the report with these findings marked as accepted.
     """
-    from kschedx.api.record import replace
-    from kschedx.gate import baseline
+    from kschedx.base.record import replace
+    from kschedx.check import baseline
     from kschedx.snapshot.files.save import write
 
     accepted = json.dumps(baseline.to_document(report.findings), indent=2) + "\n"

@@ -6,19 +6,19 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.answers.check import check
 from kschedx.answers.setup import Setup
-from kschedx.api.errors import KschedxError
-from kschedx.api.record import Record, cached_property
-from kschedx.api.words import join_names, printable
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, cached_property
+from kschedx.base.words import join_names, printable
+from kschedx.check.assumed_cluster import assumed_cluster
+from kschedx.check.delivery import ManifestChange
+from kschedx.check.findings import Finding
+from kschedx.check.rules.not_rendered import NotRendered
+from kschedx.check.settings import CheckSettings
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, RenderingOptions, Sources
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import max_bytes, read, reading_bar, stated_release
 from kschedx.fixes.commands import check_output_of
-from kschedx.gate.assumed_cluster import assumed_cluster
-from kschedx.gate.delivery import ManifestChange
-from kschedx.gate.findings import Finding
-from kschedx.gate.rules.not_rendered import NotRendered
-from kschedx.gate.settings import CheckSettings
 from kschedx.reports.check import CheckReport
 from kschedx.snapshot.files.manifests import Manifests, manifest_documents, manifests_of
 from kschedx.snapshot.files.sources import STDIN_NAME, Document, documents

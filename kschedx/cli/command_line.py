@@ -7,8 +7,8 @@ from collections.abc import Sequence
 from contextvars import ContextVar
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.words import printable
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.words import printable
 
 ARGUMENTS: Final[ContextVar[Sequence[str]]] = ContextVar("arguments", default=())
 """The arguments of the command that is running, beginning with the subcommand."""

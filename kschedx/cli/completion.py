@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 import typer
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cli.kubectl_options import KubectlOptions, overrides_of
 
 if TYPE_CHECKING:

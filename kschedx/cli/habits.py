@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterator, Sequence
 from itertools import pairwise
 from typing import Final
 
-from kschedx.api.errors import KschedxError, UsageError
+from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.command_line import is_repeatable, options_for_other_input
 from kschedx.cli.kubectl_options import normalize_arguments
 

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Annotated, Final, NamedTuple
 
 import typer
 
-from kschedx.api.errors import UsageError
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.errors import UsageError
+from kschedx.base.lazy_regex import lazy_compile
 
 if TYPE_CHECKING:
     from kschedx.snapshot.live.kubeconfig import Overrides

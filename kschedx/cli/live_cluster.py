@@ -14,7 +14,7 @@ from importlib import import_module
 from threading import Thread
 from typing import TYPE_CHECKING, TypeVar
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.cli.kubectl_options import overrides_of
 from kschedx.cli.options import Display, Sources, parse_duration
 from kschedx.cli.progress import progress_bar
@@ -74,7 +74,7 @@ class LiveCluster:
         pods or all nodes, only the given `namespaces` are read. `events` has the fields of an
         `EventScope`; None reads no Events.
         """
-        from kschedx.api.record import replace
+        from kschedx.base.record import replace
         from kschedx.snapshot.live.cloud_names import cloud_names
         from kschedx.snapshot.live.nearby import EventScope
         from kschedx.snapshot.live.read import read_cluster
@@ -117,11 +117,11 @@ def add_cluster_options(report: Report, sources: Sources) -> Report:
     options += [("--as-group", group) for group in kubectl.as_group or ()]
     if not options:
         return report
-    from kschedx.api.record import replace
-    from kschedx.cluster.rows import Label, Row
+    from kschedx.base.record import replace
     from kschedx.fixes.edits.edit import Step
     from kschedx.fixes.shell import with_options
     from kschedx.reports.printable import replace_parts
+    from kschedx.rows.row import Label, Row
 
     def add_options(step: Step) -> Step:
         return replace(

@@ -22,8 +22,8 @@ import typer.completion
 from typer.core import TyperGroup
 
 from kschedx import __version__
-from kschedx.api.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, KschedxError
-from kschedx.api.words import printable
+from kschedx.base.errors import EXIT_INPUT_UNUSABLE, EXIT_INTERNAL_ERROR, KschedxError
+from kschedx.base.words import printable
 from kschedx.cli.command_line import ARGUMENTS
 from kschedx.cli.completion import completion_script
 from kschedx.cli.habits import option_hint, respell

@@ -4,7 +4,7 @@ import sys
 from importlib.util import find_spec
 from typing import Annotated
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.cli.options import (
     AutoscalerOptions,
     Display,

@@ -20,18 +20,18 @@ from kschedx.answers.upgrade import UpgradeOptions
 from kschedx.answers.upgrade_list import simulate_all
 from kschedx.answers.upgrade_target import RequestedChange, simulate_change
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import DEFAULT_NAMESPACE
-from kschedx.api.record import replace
 from kschedx.api.selectors import parse_selector_text
-from kschedx.api.words import printable
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import printable
+from kschedx.check.delivery import ManifestChange
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.processes import spread
 from kschedx.cli.reading import Input, read_what_if, require_nodes
 from kschedx.cli.rereading import Rereader
 from kschedx.cli.simulate_upgrade import parse_image, parse_requests
 from kschedx.cluster.clock import Timing
-from kschedx.gate.delivery import ManifestChange
 from kschedx.render.brief import BriefReport, render_brief, render_proof
 from kschedx.scenarios.drain.kubectl import DrainOptions
 from kschedx.snapshot.files.manifests import parse_manifests

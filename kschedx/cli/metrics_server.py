@@ -6,7 +6,7 @@ from collections.abc import Callable
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from socketserver import TCPServer
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.render.prometheus import CONTENT_TYPE
 
 

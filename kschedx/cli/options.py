@@ -8,8 +8,8 @@ from typing import Annotated, Any, Final, NamedTuple, TypeVar
 
 import typer
 
-from kschedx.api.errors import UsageError
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.errors import UsageError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cli.completion import complete_context, complete_file, complete_namespace, complete_pod
 from kschedx.cli.kubectl_options import KubectlOptions, hidden_option
 

@@ -4,7 +4,7 @@ from typing import Annotated
 
 import typer
 
-from kschedx.api.errors import UsageError
+from kschedx.base.errors import UsageError
 from kschedx.cli.answer_writer import AnswerWriter
 from kschedx.cli.command_line import repeatable_arguments
 from kschedx.cli.live_cluster import add_cluster_options

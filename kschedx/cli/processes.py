@@ -11,8 +11,8 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import IO, Any
 
-from kschedx.api.spread import Part, Result, Work
-from kschedx.api.words import OnProgress
+from kschedx.base.parallel import Part, Result, Work
+from kschedx.base.words import OnProgress
 
 
 def spread(

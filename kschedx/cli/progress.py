@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final, TextIO
 
-from kschedx.api.words import OnProgress
+from kschedx.base.words import OnProgress
 
 QUIET_SECONDS: Final = 1.0
 """Seconds that a command must run before a progress bar appears."""

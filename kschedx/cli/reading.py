@@ -11,8 +11,8 @@ from fractions import Fraction
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kschedx.api.errors import EXIT_USAGE, RIGHTS_HINT, KschedxError, UsageError
-from kschedx.api.words import printable
+from kschedx.base.errors import EXIT_USAGE, RIGHTS_HINT, KschedxError, UsageError
+from kschedx.base.words import printable
 from kschedx.cli import garbage_collection
 from kschedx.cli.live_cluster import HeadStart, LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, Sources
@@ -80,7 +80,7 @@ def read(
     and admission, for `read_what_if`. Raises KschedxError if an option or the input cannot be used.
     """
     from kschedx.api.pod import Pod
-    from kschedx.api.record import replace
+    from kschedx.base.record import replace
     from kschedx.snapshot.files.load import apply_what_if, read_files
     from kschedx.snapshot.kinds import OPERATED, find_kind, parse_object_name
 
@@ -169,7 +169,7 @@ def read_what_if(
 
 def _source_name(sources: Sources, live: LiveCluster) -> str:
     """Return the context or the files that were read, for the footer of an answer."""
-    from kschedx.api.words import join_names, printable
+    from kschedx.base.words import join_names, printable
 
     files = ["standard input" if n == "-" else Path(n).name or n for n in sources.filenames or ()]
     name = printable(join_names(files) or live.access.target.shown)
@@ -184,7 +184,7 @@ def _prepare(
     from kschedx.api.core import ConfigMap
     from kschedx.api.optional import VOLCANO_MAP
     from kschedx.api.pod import Pod
-    from kschedx.api.record import replace
+    from kschedx.base.record import replace
     from kschedx.cluster.device_claims import create_device_claims, release_devices
     from kschedx.schedulers.factory import release_of
     from kschedx.snapshot.files.load import apply_server_defaults

@@ -5,7 +5,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kschedx.api.errors import KschedxError, UsageError
+from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli import garbage_collection
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, Sources

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kschedx.api.errors import UsageError
+from kschedx.base.errors import UsageError
 from kschedx.cli.completion import complete_node
 from kschedx.cli.options import (
     AutoscalerOptions,
@@ -167,7 +167,7 @@ def run_drain(
 ) -> int:
     """Simulate a drain with a progress bar, write the report, and return the exit code."""
     from kschedx.answers.drain import simulate_drain as simulate
-    from kschedx.api.record import replace
+    from kschedx.base.record import replace
     from kschedx.reports.cards.drain import drain_card
     from kschedx.scenarios.drain.report import DrainOutcome
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Annotated, NamedTuple
 
 import typer
 
-from kschedx.api.errors import UsageError
+from kschedx.base.errors import UsageError
 from kschedx.cli.completion import complete_workload
 from kschedx.cli.kubectl_options import hidden_option
 from kschedx.cli.options import (
@@ -239,8 +239,8 @@ def simulate_upgrade(
     from kschedx.answers.upgrade import UpgradeOptions
     from kschedx.answers.upgrade_list import simulate_all
     from kschedx.answers.upgrade_target import RequestedChange, simulate_change
+    from kschedx.check.delivery import ManifestChange
     from kschedx.cli.processes import spread
-    from kschedx.gate.delivery import ManifestChange
     from kschedx.reports.cards.upgrade import rollout_card
     from kschedx.reports.settled import ignore_unfinished
     from kschedx.scenarios.rollout.report import RolloutOutcome

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 import typer
 
-from kschedx.api.errors import UsageError
+from kschedx.base.errors import UsageError
 from kschedx.cli.answer_writer import AnswerWriter
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import Display, PageFormat, SimulationFailsOn, Sources
@@ -84,7 +84,7 @@ class SimulationOutput(NamedTuple):
         not_checked: bool,
     ) -> int:
         """Write the report or one of its fixes, and return the exit code. Raises KschedxError."""
-        from kschedx.gate.fail_on import Strictness
+        from kschedx.check.fail_on import Strictness
         from kschedx.reports.drain import DrainReport
         from kschedx.reports.upgrade import RolloutList
 

@@ -6,7 +6,7 @@ from typing import Annotated
 
 import typer
 
-from kschedx.api.errors import UsageError
+from kschedx.base.errors import UsageError
 from kschedx.cli.options import (
     Display,
     Output,
@@ -86,7 +86,7 @@ def snapshot(
         sources, display, namespace=namespace, need=Input.NOTHING, events=Events.ALL
     )
     from kschedx.answers.take_snapshot import take_snapshot
-    from kschedx.api.record import replace
+    from kschedx.base.record import replace
     from kschedx.render.text.snapshot import render_snapshot
     from kschedx.snapshot.files.save import write
 

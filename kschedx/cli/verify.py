@@ -40,7 +40,7 @@ def verify(
     if "Node" in snapshot.unread:
         require_nodes(snapshot, sources)
     from kschedx.answers.verify import verify as answer
-    from kschedx.api.record import replace
+    from kschedx.base.record import replace
     from kschedx.render.text.verify import render_verify
 
     with progress_bar(sys.stderr, "verifying", quiet=display.quiet) as on_progress:

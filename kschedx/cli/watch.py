@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from kschedx.api.errors import KschedxError, UsageError
-from kschedx.api.words import printable
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.words import printable
 from kschedx.cli.options import (
     AutoscalerOptions,
     Display,

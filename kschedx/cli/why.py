@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING, Annotated, Final
 
 import typer
 
-from kschedx.api.errors import KschedxError, UsageError
+from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.answer_writer import AnswerWriter
 from kschedx.cli.command_line import repeatable_arguments
 from kschedx.cli.completion import complete_node, complete_target
@@ -126,8 +126,8 @@ def why(
     from kschedx.answers.targets import may_name_group
     from kschedx.answers.why import WhyQuestion
     from kschedx.answers.why import why as answer
-    from kschedx.api.record import replace
     from kschedx.api.selectors import parse_selector_text
+    from kschedx.base.record import replace
     from kschedx.cli.processes import spread
     from kschedx.reports.cards.why import why_card
 

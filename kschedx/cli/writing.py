@@ -50,7 +50,7 @@ def write_report(
 
         sys.stdout.write(render_html(printable_report(report), source))
     else:
-        from kschedx.api.record import replace
+        from kschedx.base.record import replace
         from kschedx.reports.printable import printable_report
 
         style = replace(

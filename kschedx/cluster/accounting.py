@@ -25,8 +25,8 @@ from kschedx.api.quantity import (
     whole,
     wrap_int64,
 )
-from kschedx.api.record import Record, field
 from kschedx.api.release import Release
+from kschedx.base.record import Record, field
 
 Amounts = Mapping[str, int]
 """Amounts by resource name, with cpu in millicores and everything else in whole units."""

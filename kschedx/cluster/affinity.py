@@ -14,8 +14,8 @@ from typing import Final
 from kschedx.api.label_syntax import join_errors
 from kschedx.api.meta import LabelSelector
 from kschedx.api.pod import Affinity, PodAffinity, PodAffinityTerm
-from kschedx.api.record import Record
 from kschedx.api.selectors import NOTHING, Selector, SelectorError, parse
+from kschedx.base.record import Record
 from kschedx.cluster.label_index import LabelIndex, required_label_of
 
 

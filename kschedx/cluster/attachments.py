@@ -15,8 +15,6 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.published import published
-from kschedx.api.record import Record
 from kschedx.api.storage import (
     SHARED_MODES,
     CSIDriver,
@@ -24,7 +22,9 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     VolumeAttachment,
 )
-from kschedx.api.words import MAX_NAMES_LISTED, agree, join_names
+from kschedx.base.published import published
+from kschedx.base.record import Record
+from kschedx.base.words import MAX_NAMES_LISTED, agree, join_names
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.views import ClusterView
 from kschedx.snapshot.snapshot import Snapshot

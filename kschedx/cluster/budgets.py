@@ -7,12 +7,12 @@ Differences: none.
 from collections.abc import Iterable, Mapping
 from contextlib import suppress
 
-from kschedx.api.caching import LazyDict
 from kschedx.api.numbers import scaled_value
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
-from kschedx.api.record import Record
 from kschedx.api.selectors import Selector, SelectorError, parse
+from kschedx.base.caching import LazyDict
+from kschedx.base.record import Record
 from kschedx.cluster.label_index import LabelIndex, RequiredLabel, required_label_of
 from kschedx.snapshot.snapshot import in_namespace
 

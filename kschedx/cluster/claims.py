@@ -14,9 +14,9 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, Volume
 from kschedx.api.quantity import STORAGE, Quantity, nano, whole
-from kschedx.api.record import Record, replace
 from kschedx.api.selectors import IN, NodeSelectorTerm, NodeTerm, SelectorError, parse
 from kschedx.api.storage import BETA_CLASS, ObjectReference, PersistentVolume, PersistentVolumeClaim
+from kschedx.base.record import Record, replace
 from kschedx.cluster.label_index import LabelIndex, RequiredLabel, narrowest
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -7,12 +7,12 @@ from fractions import Fraction
 from functools import lru_cache
 from typing import Final, Self
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.event import Event
 from kschedx.api.lease import Lease
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.base.caching import cached_for_last
+from kschedx.base.record import Record, replace
 from kschedx.snapshot.snapshot import Snapshot
 
 Seconds = Fraction | int

@@ -14,12 +14,12 @@ from kschedx.api.cluster_autoscaler import DAEMON_POD
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node
 from kschedx.api.pod import Affinity, NodeAffinity, Pod, PodStatus, Toleration
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
-from kschedx.api.similar import meant_name
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
+from kschedx.base.similar import meant_name
 from kschedx.cluster.mutations.new_pod import admit_pod
 from kschedx.cluster.names import object_name
 from kschedx.cluster.node_view import NodeView

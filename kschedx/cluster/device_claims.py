@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.optional import RESOURCE_CLAIM, RESOURCE_CLAIM_TEMPLATE
 from kschedx.api.pod import Pod, PodResourceClaim, PodResourceClaimStatus
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:

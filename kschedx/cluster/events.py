@@ -11,15 +11,14 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final, Self
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.cluster_autoscaler import STATUS_MAP
-from kschedx.api.credentials import without_credentials
 from kschedx.api.event import Event
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Condition, Object
-from kschedx.api.record import Record, replace
+from kschedx.base.caching import cached_for_last
+from kschedx.base.credentials import without_credentials
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Calendar, age_of, format_roughly
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin, Statement
 from kschedx.ecosystem.event_phrases import NOMINATED, Meaning, Phrase, only_phrases, phrases_in
 from kschedx.ecosystem.quota_figures import quota_figures
@@ -184,10 +183,9 @@ class Reported(Record):
             return f"{reason}{ago}"
         return f"{reason} {self.times} times{f', last{ago}' if ago else ''}"
 
-    def row(self, calendar: Calendar) -> Row:
-        """Return the Reported row with the reason, the count, the age and the quote."""
-        text = f"{self.occurrences(calendar)}{self.with_words}"
-        return Row(Label.REPORTED, text, source=self.source)
+    def summary(self, calendar: Calendar) -> Statement:
+        """Return the reason, the count, the age and the quote."""
+        return Statement(f"{self.occurrences(calendar)}{self.with_words}", self.source)
 
     def statement(self, who: str, calendar: Calendar) -> Statement:
         """Return a sentence with the reason, the count, the age and the quote."""

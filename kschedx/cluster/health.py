@@ -8,13 +8,12 @@ from kschedx.api.meta import Condition, Object
 from kschedx.api.node import Node
 from kschedx.api.pod import SUCCEEDED, ContainerStatus, Pod, Terminated
 from kschedx.api.quantity import MEMORY
-from kschedx.api.record import Record
 from kschedx.api.storage import VolumeAttachment
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.record import Record
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.clock import age_of, format_age, format_roughly
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.pools import status_map
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin, Statement
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS
@@ -46,8 +45,8 @@ class Fault(Record):
     def statement(self, subject: str) -> Statement:
         return Statement(f"{subject} {self.detail}.", self.source)
 
-    def row(self, label: Label, subject: str) -> Row:
-        return Row(label, f"{subject} {self.detail}", source=self.source)
+    def clause(self, subject: str) -> Statement:
+        return Statement(f"{subject} {self.detail}", self.source)
 
 
 def fault_of(item: Object, cluster: ClusterView) -> Fault | None:

@@ -5,10 +5,10 @@ from typing import Final
 
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod, Toleration
-from kschedx.api.record import Record, cached_property
 from kschedx.api.selectors import EXISTS, IN, NodeSelector, node_terms
-from kschedx.api.similar import meant_name
-from kschedx.api.words import noun_and_names
+from kschedx.base.record import Record, cached_property
+from kschedx.base.similar import meant_name
+from kschedx.base.words import noun_and_names
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.node_kinds import INCIDENTAL_LABELS
 from kschedx.cluster.node_view import NodeView

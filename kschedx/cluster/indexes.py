@@ -4,9 +4,9 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, S
 from functools import lru_cache, partial
 from typing import Any, Final, TypeVar
 
-from kschedx.api.overlay import Grouping, KeyOrder
-from kschedx.api.record import cached_property
-from kschedx.api.work import Units, charge
+from kschedx.base.overlay import Grouping, KeyOrder
+from kschedx.base.record import cached_property
+from kschedx.base.work import Units, charge
 from kschedx.cluster.affinity import AffinityTerm, labels_that_score
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

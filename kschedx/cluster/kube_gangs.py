@@ -1,8 +1,8 @@
 """Finds a pod's group for the gang scheduling that is built into kube-scheduler."""
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
 from kschedx.api.scheduling import GroupPolicy, KubePodGroup, KubeWorkload
+from kschedx.base.record import Record
 from kschedx.snapshot.snapshot import Snapshot
 
 

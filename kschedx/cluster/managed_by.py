@@ -4,9 +4,9 @@ from typing import Final
 
 from kschedx.api.meta import Object
 from kschedx.api.other_object import OtherObject
-from kschedx.api.record import Record
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.base.record import Record
 from kschedx.cluster.ownership import pods_of
 from kschedx.ecosystem.deploy_tools import (
     ADD_ON_MODE,

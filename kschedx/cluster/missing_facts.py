@@ -5,7 +5,6 @@ they are missing, nothing would object to a new pod.
 """
 
 from collections.abc import Iterator
-from typing import Final
 
 from kschedx.api.core import Namespace, ServiceAccount
 from kschedx.api.meta import Object
@@ -16,12 +15,7 @@ from kschedx.api.vertical_autoscaler import VPA_WEBHOOK, VerticalPodAutoscaler
 from kschedx.cluster.mutations.example import workload_of
 from kschedx.cluster.mutations.examples import examples_in, mutators_of
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
-from kschedx.cluster.rows import Label, Row
 from kschedx.snapshot.snapshot import Snapshot, key_of
-
-UNSEEN_PODS: Final = Row(
-    Label.UNSURE, "the nodes may have other pods: if they do not, add --complete"
-)
 
 
 def unseen_pods(snapshot: Snapshot) -> str:

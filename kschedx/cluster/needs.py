@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Final, NamedTuple, Self
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.clock import CONTROLLER_SECONDS
 
 SCHEDULER_SECONDS: Final = 30

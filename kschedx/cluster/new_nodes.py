@@ -7,12 +7,12 @@ from collections.abc import Collection, Iterator
 from functools import lru_cache
 from typing import TYPE_CHECKING, Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import TAINT_PREFIX, Node, Taint
 from kschedx.api.optional import DEVICE_CLASS, IMPLICIT_PREFIX, RESOURCE_SLICE
-from kschedx.api.overlay import Grouping
-from kschedx.api.record import replace
 from kschedx.api.storage import CSINode
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.overlay import Grouping
+from kschedx.base.record import replace
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE
 from kschedx.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.ecosystem.taints import STARTING, TEMPORARY

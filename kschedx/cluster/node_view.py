@@ -7,8 +7,8 @@ from collections.abc import Iterable
 
 from kschedx.api.node import Node
 from kschedx.api.quantity import PODS, amount
-from kschedx.api.record import cached_property
 from kschedx.api.selectors import Selector
+from kschedx.base.record import cached_property
 from kschedx.cluster.accounting import Amounts
 from kschedx.cluster.affinity import AffinityTerms
 from kschedx.cluster.clock import start_seconds

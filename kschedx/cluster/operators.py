@@ -2,8 +2,8 @@
 
 from kschedx.api.meta import Object, OwnerReference
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
 from kschedx.api.workloads.named_pod import copies_of_resources
+from kschedx.base.record import Record
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.ecosystem.operator_pods import POD_RULES, PodRules

@@ -12,7 +12,6 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
 from typing import Final, Generic, NamedTuple, TypeVar
 
-from kschedx.api.caching import LazyDict, cached_for_last
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
@@ -26,6 +25,7 @@ from kschedx.api.workloads.workload import (
     Workload,
     as_rollable,
 )
+from kschedx.base.caching import LazyDict, cached_for_last
 from kschedx.snapshot.kinds import BY_TYPE, POD_OWNERS, ROLLED_OUT, WORKLOADS, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot, in_namespace
 

@@ -10,12 +10,12 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Final, Self
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Taint
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, Toleration
-from kschedx.api.record import Record
 from kschedx.api.selectors import NodeTerm, any_term, node_terms
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 
 HOSTNAME: Final = "kubernetes.io/hostname"

@@ -17,17 +17,16 @@ from kschedx.api.policy import (
     LimitRange,
     LimitRangeItem,
 )
-from kschedx.api.published import Hidden
 from kschedx.api.quantity import (
     Quantity,
     exact,
     from_thousandths,
     milli,
 )
-from kschedx.api.record import Record, replace
-from kschedx.api.round_amounts import round_amounts
 from kschedx.api.scheduling import SYSTEM_PRIORITIES
 from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record, replace
 from kschedx.cluster.accounting import (
     Accounting,
     Amounts,
@@ -42,6 +41,7 @@ from kschedx.cluster.mutations.injection import container_with_net_admin
 from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.named_objects import NAMED, exists, names_in
 from kschedx.cluster.ownership import template_of
+from kschedx.cluster.round_amounts import round_amounts
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.pod_security import SecurityLevel, SecurityRule, Traits, traits_of
 from kschedx.snapshot.snapshot import Snapshot

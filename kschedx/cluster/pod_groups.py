@@ -13,7 +13,6 @@ from typing import Final
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.optional import VOLCANO
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.volcano import (
     DEFAULT_QUEUE,
@@ -24,6 +23,7 @@ from kschedx.api.volcano import (
     Queue,
     VolcanoJob,
 )
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import pod_requests
 from kschedx.cluster.mutations.new_pod import admit_pod
 from kschedx.cluster.pod_view import PodView

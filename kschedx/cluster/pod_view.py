@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from typing import Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property
 from kschedx.api.selectors import EVERYTHING, Selector, SelectorError, from_labels, parse
+from kschedx.base.record import Record, cached_property
 from kschedx.cluster.accounting import (
     Accounting,
     Amounts,

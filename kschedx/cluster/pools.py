@@ -6,14 +6,14 @@ from collections.abc import Callable, Hashable, Iterable, Iterator, Mapping, Seq
 from functools import lru_cache
 from typing import Final
 
-from kschedx.api.caching import cached_for_recent
 from kschedx.api.cluster_autoscaler import STATUS_MAP, AutoscalerStatus
 from kschedx.api.core import ConfigMap
 from kschedx.api.node import Node
-from kschedx.api.published import Hidden, NodeNames
 from kschedx.api.quantity import CPU, MEMORY, Quantity, amount, show
-from kschedx.api.record import Record, cached_property
-from kschedx.api.words import format_count
+from kschedx.base.caching import cached_for_recent
+from kschedx.base.published import Hidden, NodeNames
+from kschedx.base.record import Record, cached_property
+from kschedx.base.words import format_count
 from kschedx.cluster.clock import Calendar
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.placement import HARD_EFFECTS, ZONE

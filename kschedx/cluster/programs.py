@@ -6,11 +6,11 @@ from collections.abc import Iterator, Sequence
 from operator import add
 from typing import Final
 
-from kschedx.api.caching import cached_for_last
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.caching import cached_for_last
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import (
     Owner,

@@ -14,7 +14,6 @@ from kschedx.api.policy import (
     ResourceQuota,
     ScopedResourceSelectorRequirement,
 )
-from kschedx.api.published import Hidden
 from kschedx.api.quantity import (
     CPU,
     MEMORY,
@@ -23,11 +22,12 @@ from kschedx.api.quantity import (
     milli,
     show_each,
 )
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import join_names
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.published import Hidden
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
 from kschedx.cluster.accounting import (
     Accounting,
     supported_at_pod_level,

@@ -2,8 +2,8 @@
 
 from kschedx.api.node import NO_NETWORK_PLUGIN, Node
 from kschedx.api.pod import Pod
-from kschedx.api.published import Hidden
-from kschedx.api.record import Record
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
 
 
 class WorkloadReadiness(Record):

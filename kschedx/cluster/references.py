@@ -5,8 +5,8 @@ from typing import Self
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.published import published
-from kschedx.api.record import Record
+from kschedx.base.published import published
+from kschedx.base.record import Record
 from kschedx.snapshot.snapshot import key_of
 
 

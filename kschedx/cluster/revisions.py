@@ -6,15 +6,11 @@ A snapshot file lacks most fields of a template, so it has these facts in one an
 from collections.abc import Mapping
 from typing import Any, Final
 
-from kschedx.api.caching import cached_for_last
-from kschedx.api.credentials import without_credentials
 from kschedx.api.json_patch import as_document
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Struct
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.pod_fields import Trait, fields_without
-from kschedx.api.record import replace
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.revision import ControllerRevision, Revision
 from kschedx.api.workloads.workload import (
@@ -24,6 +20,10 @@ from kschedx.api.workloads.workload import (
     Rollable,
     Workload,
 )
+from kschedx.base.caching import cached_for_last
+from kschedx.base.credentials import without_credentials
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import Owner, owner_of, pods_by_owner, pods_of
 from kschedx.cluster.views import ClusterView
 from kschedx.snapshot.custom_resources import value_at

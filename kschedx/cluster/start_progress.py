@@ -6,11 +6,11 @@ from typing import NamedTuple, Self
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Container, ContainerStatus, Pod, Waiting
-from kschedx.api.record import Record, replace
 from kschedx.api.storage import (
     SELECTED_NODE,
     PersistentVolumeClaim,
 )
+from kschedx.base.record import Record, replace
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.clock import Calendar
 from kschedx.cluster.events import Reported, events_of, is_echo, is_refuted

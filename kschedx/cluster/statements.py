@@ -9,8 +9,8 @@ from typing import Self
 
 from kschedx.api.meta import Object
 from kschedx.api.other_object import OtherObject
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
 from kschedx.snapshot.kinds import BY_NAME
 
 

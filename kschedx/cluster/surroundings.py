@@ -7,15 +7,15 @@ from itertools import islice
 from typing import Final, NamedTuple
 
 from kschedx.api.event import Event
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import SUCCEEDED, Pod
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.storage import PersistentVolumeClaim, StorageClass, VolumeAttachment
-from kschedx.api.words import as_sentence, capitalized
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import as_sentence, capitalized
 from kschedx.cluster.claims import bound_volumes, claim_name, class_of
 from kschedx.cluster.clock import age_of, format_roughly
 from kschedx.cluster.events import (

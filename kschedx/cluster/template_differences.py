@@ -6,10 +6,10 @@ from typing import Final, NamedTuple, Self
 from kschedx.api.meta import LabelSelector
 from kschedx.api.pod import Affinity, Pod, PodAffinityTerm, PodSpec
 from kschedx.api.pod_fields import RuleKind, Trait, fields_with
-from kschedx.api.record import Record, field
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY, WORKER_INDEX_LABEL
 from kschedx.api.workloads.workload import Templated
+from kschedx.base.record import Record, field
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.ownership import controllers, pods_of
 from kschedx.ecosystem.schedulers import DEFAULT_NAME

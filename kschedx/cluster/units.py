@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from typing import Final, Self
 
 from kschedx.api.quantity import CPU, unit
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 
 _CORE: Final = 1000
 _KI: Final = 1 << 10

@@ -2,12 +2,12 @@
 
 from collections.abc import Iterator, Mapping
 
-from kschedx.api.caching import LazyDict
 from kschedx.api.node import Node
-from kschedx.api.overlay import KeyOrder
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, field
-from kschedx.api.work import Units, charge
+from kschedx.base.caching import LazyDict
+from kschedx.base.overlay import KeyOrder
+from kschedx.base.record import Record, cached_property, field
+from kschedx.base.work import Units, charge
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

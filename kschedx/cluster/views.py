@@ -12,11 +12,11 @@ from typing import Any, Final, TypeVar
 from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
-from kschedx.api.overlay import changed_keys, updated
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property
 from kschedx.api.selectors import Selector, shared
-from kschedx.api.work import Units, charge
+from kschedx.base.overlay import changed_keys, updated
+from kschedx.base.record import cached_property
+from kschedx.base.work import Units, charge
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.affinity import (
     AffinityTerm,

@@ -3,18 +3,18 @@
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import EVERYTHING, Selector
-from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import PodOwner, Rollable, Workload
+from kschedx.base.caching import cached_for_last
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.ownership import (

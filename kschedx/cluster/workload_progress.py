@@ -1,6 +1,6 @@
 """How far a workload's controller has come: what it has seen, and which pods it has replaced."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Final
 
 from kschedx.api.event import Event
@@ -8,16 +8,15 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import FAILED, Pod
-from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
+from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
-from kschedx.api.words import agree, few_names, format_count, join_names
 from kschedx.api.workloads.workload import PodOwner, Workload
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.claims import class_of
 from kschedx.cluster.clock import CONTROLLER_SECONDS, age_of
 from kschedx.cluster.events import events_of
 from kschedx.cluster.health import fault_of
 from kschedx.cluster.revisions import is_of_revision, revisions_of, template_facts
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import BY_TYPE
@@ -108,12 +107,6 @@ def outdated(item: Object, pods: Iterable[Pod], snapshot: Snapshot) -> set[str]:
     }
 
 
-def max_unavailable_row(limit: int) -> Row:
-    """Return the row of a rollout that already lacks as many pods as it may."""
-    text = f"maxUnavailable {limit} lets no more old pods stop until another new one is Ready"
-    return Row(Label.STRATEGY, text)
-
-
 def idle_seconds(item: Object, pods: Iterable[Pod], cluster: ClusterView) -> int | None:
     """Return the seconds since a workload last changed, got a pod, or should have lost an old one.
 
@@ -154,21 +147,6 @@ def added_manifest(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> str
     is_added = snapshot.has_what_if_changes and _is_manifest(item, pods, snapshot)
     source = snapshot.sources.get((type(item), key_of(item))) if is_added else None
     return source.file if source else ""
-
-
-def what_was_read(item: Object, snapshot: Snapshot) -> Iterator[Row]:
-    """Yield rows on where kschedx has looked for the reason why a workload lacks pods."""
-    is_stored = snapshot.get(type(item), key_of(item)) is not None
-    places = {
-        "its status": is_stored,
-        "its events": is_stored and snapshot.read(Event),
-        "the ResourceQuotas": snapshot.read(ResourceQuota),
-        "the LimitRanges": snapshot.read(LimitRange),
-    }
-    if read := [name for name, is_read in places.items() if is_read]:
-        yield Row(Label.FOUND, f"no refusal in {join_names(read, 'or')}")
-    if unread := [name for name, is_read in places.items() if not is_read]:
-        yield Row(Label.UNSURE, f"kschedx has not read {join_names(unread, 'or')}")
 
 
 def summary_of(item: Object, pods: Sequence[Pod], cluster: ClusterView) -> str:

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.ecosystem.event_phrases import KARPENTER_COMPONENTS
 from kschedx.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.ecosystem.taints import UNINITIALIZED

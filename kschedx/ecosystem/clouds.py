@@ -8,9 +8,9 @@ import shlex
 from collections.abc import Iterable, Mapping
 from typing import Final, NamedTuple
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.ecosystem.node_groups import GKE_POOL
 

@@ -6,7 +6,7 @@ Only these kinds get a printed patch. The judge is tests/judges/operators, which
 from collections.abc import Mapping
 from typing import Any, Final
 
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.ecosystem.operators import (
     CONTAINERS,
     INIT_CONTAINERS,

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from typing import Final
 
 from kschedx.api.meta import Object
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 
 HELM_HOOK: Final = "helm.sh/hook"
 ARGO_CD_HOOK: Final = "argocd.argoproj.io/hook"

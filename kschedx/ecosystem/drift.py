@@ -6,7 +6,7 @@ Upstream: Argo CD's "Automated Sync Policy"; Flux's HelmRelease, "Drift detectio
 from collections.abc import Callable
 from typing import Any, Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.ecosystem.deploy_tools import ARGO_CD, FLUX, FLUX_RELEASE, HELM
 
 

@@ -10,7 +10,7 @@ from enum import Enum, auto
 from functools import cache, lru_cache
 from typing import Final, NamedTuple
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS, REJECTIONS
 from kschedx.ecosystem.quota_figures import quota_figures
 

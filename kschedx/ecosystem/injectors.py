@@ -9,8 +9,8 @@ import enum
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY
+from kschedx.base.lazy_regex import lazy_compile
 
 AUTOPILOT_ADJUSTMENT: Final = "autopilot.gke.io/resource-adjustment"
 """The annotation of a pod whose requests GKE Autopilot has changed."""

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Final
 
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 
 AWS: Final = "karpenter.k8s.aws"
 _AUTO_MODE: Final = "eks.amazonaws.com"

@@ -5,7 +5,7 @@ from typing import Final
 from kschedx.api.pod import PodSpec, ResourceList
 from kschedx.api.pod_fields import Trait, fields_with
 from kschedx.api.quantity import nano
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 
 
 class Integration(Record):

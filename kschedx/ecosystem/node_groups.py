@@ -3,8 +3,8 @@
 import re
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 
 OWN_LABEL: Final = "kschedx.io/node-group"
 """Node label that holds the name of the node's node group.

@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import NO_SCHEDULE, Node, Taint
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.node_groups import GKE_POOL, GROUP_LABELS, NAME_LABELS
 from kschedx.ecosystem.taints import FARGATE

@@ -11,7 +11,7 @@ Scratch volumes do not count as lost data. A volume that can hold the data, such
 from collections.abc import Mapping
 from typing import Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 
 
 class Switchover(Record, kw_only=True):

@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any, Final, Literal
 
-from kschedx.api.record import Record, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.ecosystem.compared_operators import COMPARED
 from kschedx.ecosystem.operators import (
     DEVICE_SETS,

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from enum import Enum
 from typing import Final
 
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.ecosystem.change_effects import TakesEffect
 
 RESOURCES: Final = "resources"

@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from enum import Enum, StrEnum, auto
 from typing import Final
 
-from kschedx.api.record import Record
 from kschedx.api.workloads.leaderworkerset import GROUP_INDEX_LABEL, NAME_LABEL, WORKER_INDEX_LABEL
+from kschedx.base.record import Record
 from kschedx.ecosystem.operators import OWNER_KINDS
 
 

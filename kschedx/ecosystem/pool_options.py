@@ -6,8 +6,8 @@ Compared with the sources of gcloud 528, azure-cli 2.91 and botocore 1.43.
 from collections.abc import Mapping
 from typing import Final, NamedTuple
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.ecosystem.clouds import AKS, AWS, AZURE, EKS, GKE, GOOGLE
 
 NVIDIA_GPU: Final = "nvidia.com/gpu"

@@ -6,8 +6,8 @@ A snapshot stores them, so each part has a narrow shape that leaves no room for 
 import re
 from typing import Final
 
-from kschedx.api.credentials import AZURE_QUOTA, GOOGLE_QUOTA, without_credentials
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.credentials import AZURE_QUOTA, GOOGLE_QUOTA, without_credentials
+from kschedx.base.lazy_regex import lazy_compile
 
 _AMOUNT: Final = r"[a-z\d][\w./-]{0,252}=\d{1,19}(?:\.\d{1,9})?(?:e\d\d?|[KMGTPE]i|[numkMGTPE])?"
 _AMOUNTS: Final = rf"({_AMOUNT}(?:,{_AMOUNT}){{0,19}})"

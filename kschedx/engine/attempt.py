@@ -6,9 +6,9 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Final
 
 from kschedx.api.label_syntax import join_errors
-from kschedx.api.published import published
-from kschedx.api.record import Record, cached_property, field
-from kschedx.api.words import join_names
+from kschedx.base.published import published
+from kschedx.base.record import Record, cached_property, field
+from kschedx.base.words import join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.causes.cause import FITS, Cause, FilterFailed, FilterResult
 from kschedx.engine.traces import NodeTrace, Traces, Verdict

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.cluster.accounting import Amounts
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.traces import NodeTrace

@@ -8,7 +8,7 @@ Differences: if several nodes tie for first place, all are returned. Upstream pi
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Candidate

@@ -3,8 +3,8 @@
 from collections import Counter
 from collections.abc import Mapping
 
-from kschedx.api.record import Record, field
-from kschedx.api.words import format_count
+from kschedx.base.record import Record, field
+from kschedx.base.words import format_count
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import FilterResult
 

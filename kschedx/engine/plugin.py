@@ -9,7 +9,7 @@ import enum
 from collections.abc import Hashable, Iterable, Mapping, Sequence
 from typing import Any, ClassVar, Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

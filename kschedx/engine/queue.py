@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable
 from fractions import Fraction
 
 from kschedx.api.node import Node
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.pod_view import PodView
 
 Seconds = Fraction | int

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 from typing import Self
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.node_view import NodeView

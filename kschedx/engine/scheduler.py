@@ -7,8 +7,8 @@ import enum
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, ClassVar, Self
 
-from kschedx.api.errors import UsageError
-from kschedx.api.words import OnProgress, no_progress
+from kschedx.base.errors import UsageError
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

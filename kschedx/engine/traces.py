@@ -22,7 +22,7 @@ from itertools import chain, count, islice
 from operator import itemgetter
 from typing import Any, Final, TypeVar
 
-from kschedx.api.record import Record, cached_property
+from kschedx.base.record import Record, cached_property
 from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.cause import FITS, NOT_CHECKED, Cause, FilterResult
 from kschedx.engine.causes.room import InsufficientResource

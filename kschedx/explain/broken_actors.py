@@ -8,9 +8,9 @@ from typing import Final
 from kschedx.api.pod import Pod
 from kschedx.api.pod_fields import RuleKind
 from kschedx.api.quantity import show
-from kschedx.api.record import cached_property
 from kschedx.api.vertical_autoscaler import VpaUpdates
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.record import cached_property
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import Owner, controllers, pods_by_owner, top_controller_of

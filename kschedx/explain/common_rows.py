@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator
 
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.autoscaling.rows import autoscaler_rows
 from kschedx.explain.evidence import Evidence
@@ -12,6 +11,7 @@ from kschedx.explain.resources.requests import request_origins
 from kschedx.explain.resources.rows import needs_rows
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.outcome_rows import what_stops_the_rest
+from kschedx.rows.row import Label, Row
 
 
 def common_rows(evidence: Evidence) -> Iterator[Row]:

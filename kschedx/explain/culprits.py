@@ -7,9 +7,9 @@ the repair here, and asks `gets_further`.
 from kschedx.api.node import Node
 from kschedx.api.pod import Container, Pod, PodSpec, PodTemplate
 from kschedx.api.quantity import exact
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.revisions import previous_revision, revisions_of, template_of_revision

@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING, Final, TypeVar
 from kschedx.api.event import Event
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
-from kschedx.api.words import few_names
 from kschedx.api.workloads.workload import Templated, Workload
 from kschedx.autoscalers.scale_up import ReplayAutoscaler
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import few_names
 from kschedx.cluster.events import events_of
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import relative_name, workload_name

@@ -6,13 +6,12 @@ from collections.abc import Hashable, Iterable, Iterator, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from kschedx.api.published import Facts, Hidden, NodeNames, published
-from kschedx.api.record import Record, field, replace
-from kschedx.api.words import as_sentence, end_sentence, few_names
+from kschedx.base.published import Facts, Hidden, NodeNames, published
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import as_sentence, end_sentence, few_names
 from kschedx.cluster.names import top_workload
 from kschedx.cluster.pools import Pool
 from kschedx.cluster.references import ObjectName, PodReference
-from kschedx.cluster.rows import Label, Row, in_label_order
 from kschedx.cluster.statements import Statement
 from kschedx.cluster.workload import WorkloadState
 from kschedx.engine.attempt import UNKNOWN_SCORING
@@ -54,6 +53,7 @@ from kschedx.explain.resources.requests import (
 from kschedx.explain.situation import FITS_NO_NODE, Situation
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.fixes.fix import Fixes
+from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.unknown_fields import UNNAMED
 

@@ -5,9 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.api.record import Record
-from kschedx.api.words import agree, few_names, format_count, noun_and_names
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import Record
+from kschedx.base.words import agree, few_names, format_count, noun_and_names
 from kschedx.cluster.units import Unit
 from kschedx.engine.causes import queues
 from kschedx.engine.causes.cause import Cause
@@ -17,6 +16,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.outlook import STAYS, Outlook, waits_until
 from kschedx.explain.rejections.funnel import NodeGroup, Stage
 from kschedx.explain.rejections.funnel_rows import phrase
+from kschedx.rows.row import Label, Row
 
 CONSEQUENCES: Final = (queues.GroupIncomplete, queues.GroupNotAdmitted, queues.OtherMemberFailed)
 """Causes that are only symptoms of another problem in the PodGroup, such as a failed member."""

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.meta import Object
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record, replace
 from kschedx.api.volcano import PodGroup
-from kschedx.api.words import (
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import (
     agree,
     few_names,
     format_count,
@@ -20,7 +20,6 @@ from kschedx.api.words import (
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.needs import RETRY_SECONDS
-from kschedx.cluster.rows import Label, Row, in_label_order
 from kschedx.cluster.statements import Origin
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
@@ -40,6 +39,7 @@ from kschedx.fixes.checks import Check
 from kschedx.fixes.commands import delete_command, kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row, in_label_order
 
 _MAX_GROUPS_LISTED: Final = 8
 """The maximum number of lines in the list of pods that are protected from eviction."""

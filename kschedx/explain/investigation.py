@@ -10,11 +10,10 @@ from functools import partial
 from typing import Final, Literal
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.workloads.workload import Scalable, Workload
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.names import object_key, object_name
 from kschedx.cluster.needs import Need, NeedKind
-from kschedx.cluster.rows import Label, Row, within_card
 from kschedx.cluster.statements import Statement
 from kschedx.cluster.surroundings import own_objects
 from kschedx.explain.common_rows import common_rows
@@ -46,6 +45,7 @@ from kschedx.explain.second_cause import short_clause
 from kschedx.explain.shared_cause import shared_cause
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row, within_card
 from kschedx.snapshot.snapshot import key_of
 
 _MAX_DEPTH: Final = 3

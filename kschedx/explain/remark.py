@@ -5,9 +5,9 @@ from itertools import islice
 from typing import Any, Final, TypeVar
 
 from kschedx.api.meta import Object
-from kschedx.api.published import Facts
 from kschedx.api.quantity import unit
-from kschedx.api.record import Record, field
+from kschedx.base.published import Facts
+from kschedx.base.record import Record, field
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import Cause

@@ -3,11 +3,11 @@
 from collections.abc import Callable, Mapping
 from functools import partial
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.node import Node
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.record import Record, replace
 from kschedx.autoscalers.scale_up import ReplayAutoscaler
+from kschedx.base.caching import cached_for_last
+from kschedx.base.record import Record, replace
 from kschedx.cluster.attachments import Attached, attached_elsewhere, find_attachments
 from kschedx.cluster.device_claims import with_claims
 from kschedx.cluster.node_view import NodeView

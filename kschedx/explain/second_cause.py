@@ -5,8 +5,8 @@ from typing import Final
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod, Toleration
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, few_names
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, few_names
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.views import ClusterView

@@ -4,12 +4,11 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import chain
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import best_names, capitalized, join_all
+from kschedx.base.record import replace
+from kschedx.base.words import best_names, capitalized, join_all
 from kschedx.cluster.names import top_workload_name
 from kschedx.cluster.operators import Operated, operator_of_pod
 from kschedx.cluster.ownership import template_owner
-from kschedx.cluster.rows import Label, Row, not_simulated, simulated
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.diffs import Diff
@@ -33,6 +32,7 @@ from kschedx.fixes.order import with_harmless_first
 from kschedx.fixes.outcome_rows import Rollout, outcome_rows
 from kschedx.fixes.prices import Dip, Restart, group_clause, restart_of
 from kschedx.fixes.step_rows import diffs_by_owner, place_rows, recreations
+from kschedx.rows.row import Label, Row, not_simulated, simulated
 from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -8,18 +8,18 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
-from kschedx.api.deferred import ByClass, entry_for
-from kschedx.api.errors import KschedxError
 from kschedx.api.label_syntax import is_label
 from kschedx.api.node import UNSCHEDULABLE, Taint
 from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import CPU, amount
-from kschedx.api.record import Record
 from kschedx.api.selectors import parse_selector_text, show_node_term
-from kschedx.api.similar import near_names
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.vertical_autoscaler import VpaUpdates, has_startup_boost
+from kschedx.base.deferred import ByClass, entry_for
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
+from kschedx.base.similar import near_names
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.host_ports import ports_overlap

@@ -13,8 +13,8 @@ from typing import Final
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
-from kschedx.api.similar import closest_names
 from kschedx.api.storage import WAIT_FOR_FIRST_CONSUMER, PersistentVolumeClaim, StorageClass
+from kschedx.base.similar import closest_names
 from kschedx.cluster.claims import class_of
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_kinds import is_control_plane, is_local

@@ -3,8 +3,8 @@
 from typing import Final, NamedTuple
 
 from kschedx.api.meta import Object
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.commands import describe_command, kubectl
+from kschedx.rows.row import Label, Row
 
 EVERYWHERE: Final = "--all-namespaces"
 

@@ -5,9 +5,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Self
 
 from kschedx.api.node import Node
-from kschedx.api.record import Record, replace
-from kschedx.api.words import join_all
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import Record, replace
+from kschedx.base.words import join_all
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem import clouds
 from kschedx.ecosystem.clouds import Cloud, Names, PoolKind, Values, cloud_command
@@ -18,6 +17,7 @@ from kschedx.fixes.checks import Check
 from kschedx.fixes.commands import join_commands
 from kschedx.fixes.edits.edit import Step
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import Snapshot
 
 

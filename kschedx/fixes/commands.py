@@ -8,11 +8,11 @@ from itertools import pairwise
 from typing import Any, Final
 
 from kschedx.api.json_patch import Operation, as_merge_patch
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import ContainerState, Pod
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 
 IF_FOUND: Final = ("--wait=false", "--ignore-not-found")
 """Options for a pod that may be gone. kubectl would else wait for the end of its successor."""

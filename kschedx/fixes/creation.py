@@ -6,11 +6,10 @@ from functools import partial
 from kschedx.api.pod import Container, Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.quantity import CPU, MEMORY, amount, nano
-from kschedx.api.record import replace
-from kschedx.api.round_amounts import round_amounts, round_up
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.mutations.addition import additions_of, changes_additions
 from kschedx.cluster.mutations.mutation import containers_of
@@ -25,6 +24,7 @@ from kschedx.cluster.quotas import (
     present_use,
     quota_use,
 )
+from kschedx.cluster.round_amounts import round_amounts, round_up
 from kschedx.cluster.workload_progress import living, outdated
 from kschedx.fixes.edits.creation import (
     CompleteSecurityContext,

@@ -5,10 +5,10 @@ from collections.abc import Iterator, Mapping
 from difflib import SequenceMatcher
 from typing import Any, Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.cluster.managed_by import ManagedBy
-from kschedx.cluster.rows import Label, Row
+from kschedx.rows.row import Label, Row
 
 _MAX_LINE: Final = 88
 """Number of characters up to which a value is written on one line."""

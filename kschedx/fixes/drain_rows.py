@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.api.record import Record, cached_property
-from kschedx.api.words import MAX_NAMES_LISTED, agree, join_names, noun_and_names
+from kschedx.base.record import Record, cached_property
+from kschedx.base.words import MAX_NAMES_LISTED, agree, join_names, noun_and_names
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label, Row, simulated
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import eviction_rows, workload_in_words, workloads_in_words
 from kschedx.fixes.prices import drop_in_words
+from kschedx.rows.row import Label, Row, simulated
 from kschedx.simulate.outcome import BARE_POD, DrainEndState, Outcome
 
 _MAX_NAMED_DIPS: Final = 2

@@ -1,7 +1,6 @@
 """The commands that give a cluster with Fargate a profile, or its first node group."""
 
-from kschedx.api.record import replace
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import replace
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.clouds import (
     AWS,
@@ -13,6 +12,7 @@ from kschedx.ecosystem.clouds import (
 )
 from kschedx.fixes.cloud_pools import with_cloud_commands
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 
 def with_first_node_group(step: ManualStep, cluster: ClusterView) -> ManualStep:

@@ -4,17 +4,16 @@ import enum
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Final, Self
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.json_patch import apply_patch
 from kschedx.api.pod import Pod
-from kschedx.api.published import Hidden, NodeNames, published
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, capitalized, end_sentence, join_names
 from kschedx.api.workloads.job import CronJob, Job
+from kschedx.base.errors import KschedxError
+from kschedx.base.published import Hidden, NodeNames, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, capitalized, end_sentence, join_names
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import pods_of, template_owner
-from kschedx.cluster.rows import Label, Row, in_label_order
 from kschedx.cluster.statements import StatementKind
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.checks import Check
@@ -26,6 +25,7 @@ from kschedx.fixes.edits.edit import Approach, Cost, Edit, PodEdit, Step
 from kschedx.fixes.edits.manual import LOSES_DATA, NO_COMMAND, NO_FIX, ManualStep
 from kschedx.fixes.prices import Dip
 from kschedx.fixes.run_rows import command_rows, commands, script
+from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.unknown_fields import has_placeholder
 

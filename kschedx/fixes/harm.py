@@ -10,14 +10,14 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final, TypeGuard
 
-from kschedx.api.deferred import ByClass, entry_for
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.deferred import ByClass, entry_for
+from kschedx.base.record import replace
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.device_claims import device_claim_name

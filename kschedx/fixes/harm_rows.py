@@ -5,8 +5,8 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
-from kschedx.api.words import (
+from kschedx.base.record import replace
+from kschedx.base.words import (
     MAX_NAMES_LISTED,
     agree,
     few_names,
@@ -17,10 +17,10 @@ from kschedx.api.words import (
 )
 from kschedx.cluster.clock import format_roughly
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.movable import work_seconds
 from kschedx.fixes.prices import group_clause
+from kschedx.rows.row import Label, Row
 from kschedx.simulate.outcome import BARE_POD, Harm, LastingLoss, Loss, Outcome
 from kschedx.snapshot.unknown_fields import PRIORITY
 

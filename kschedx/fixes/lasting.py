@@ -10,9 +10,9 @@ from kschedx.api.json_patch import apply_patch, as_document, patched
 from kschedx.api.meta import Object
 from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, replace
 from kschedx.cluster.managed_by import ManagedBy, managed_by
 from kschedx.cluster.operated.pod_sets import REQUIRED, with_value
 from kschedx.cluster.operators import (
@@ -27,7 +27,6 @@ from kschedx.cluster.operators import (
 )
 from kschedx.cluster.ownership import controllers, template_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.scalers import scaler_of
 from kschedx.cluster.template_differences import node_rules
 from kschedx.ecosystem.change_effects import TakesEffect
@@ -48,6 +47,7 @@ from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.operator_jobs import RecreateJob
 from kschedx.fixes.resource_rules import stated_rules
 from kschedx.fixes.stopping import scaler_edit
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _EFFECT_ROWS: Final = {

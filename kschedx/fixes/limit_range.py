@@ -9,25 +9,25 @@ from collections.abc import Collection, Iterator, Mapping
 from itertools import islice
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Container, Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.quantity import CPU, MEMORY, nano
 from kschedx.api.release import Release
-from kschedx.api.words import join_names, noun_and_names
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.words import join_names, noun_and_names
 from kschedx.cluster.mutations.addition import is_injected
 from kschedx.cluster.mutations.example import workload_of
 from kschedx.cluster.mutations.examples import examples_in, mutators_of
 from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.ownership import replica_sets_of
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.workload import recorded_failures
 from kschedx.ecosystem.injectors import LIMITS, REQUESTS
 from kschedx.fixes.commands import compact_json, kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -3,9 +3,8 @@
 from typing import Any, Final
 
 from kschedx.api.json_patch import as_document
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.placement import is_zone_label
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.clouds import NEW_POOL, cloud_of
 from kschedx.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.ecosystem.machine_api import MACHINE_SET, MACHINE_TYPE_FIELDS, OPENSHIFT, SET_LABEL
@@ -14,6 +13,7 @@ from kschedx.fixes.cloud_pools import CloudPool, lookup_rows
 from kschedx.fixes.commands import create_command, join_commands, replace_command
 from kschedx.fixes.edits.added_nodes import NEW_DOMAIN, AddNode
 from kschedx.fixes.edits.edit import Step, Wording
+from kschedx.rows.row import Label, Row
 
 _NOT_COPIED: Final = dict.fromkeys(("annotations", "ownerReferences"))
 

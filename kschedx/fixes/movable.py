@@ -10,10 +10,10 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
-from kschedx.api.record import Record, cached_property
 from kschedx.api.release import Release
-from kschedx.api.work import Units, charge
 from kschedx.api.workloads.workload import REVISION_LABEL, Workload
+from kschedx.base.record import Record, cached_property
+from kschedx.base.work import Units, charge
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.clock import age_of

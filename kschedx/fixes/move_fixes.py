@@ -5,7 +5,7 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.pools import pools_of

@@ -13,8 +13,8 @@ from typing import Final
 
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.quantity import CPU
-from kschedx.api.record import Record, replace
-from kschedx.api.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
+from kschedx.base.record import Record, replace
+from kschedx.base.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.pod_view import PodView

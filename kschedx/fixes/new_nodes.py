@@ -5,13 +5,13 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.label_syntax import is_label
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node, Taint
 from kschedx.api.optional import RESOURCE_CLAIM, RESOURCE_SLICE
 from kschedx.api.pod import Pod, Toleration
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelector
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.device_claims import device_claim_name, with_claims
 from kschedx.cluster.home import Home

@@ -4,13 +4,12 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final, Self
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Node, Taint
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import join_all
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import join_all
 from kschedx.cluster.placement import HOSTNAME, ZONE, is_zone_label
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.clouds import (
     EKS,
     GOOGLE,
@@ -34,6 +33,7 @@ from kschedx.fixes.edits.added_nodes import NEW_DOMAIN, AddNode, required_label_
 from kschedx.fixes.edits.edit import Step, Wording
 from kschedx.fixes.edits.holds import replicas
 from kschedx.fixes.edits.new_pool import AcceptNewPool
+from kschedx.rows.row import Label, Row
 
 _PAIR: Final = lazy_compile(r"\w[\w./-]*=[\w.-]*(:\w+)?", re.ASCII)
 """A label or a taint without anything that a cloud's command line would read as more than that."""

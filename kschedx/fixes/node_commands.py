@@ -5,10 +5,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import zip_longest
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.words import agree, format_count, join_all
+from kschedx.base.record import replace
+from kschedx.base.words import agree, format_count, join_all
 from kschedx.cluster.placement import ZONE
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.clouds import GOOGLE, cloud_command, plain_names
 from kschedx.ecosystem.node_kinds import ADD_MINIKUBE_NODE, MINIKUBE_PROFILE, POOL_LABELS
 from kschedx.fixes.cloud_pools import CloudPool
@@ -22,6 +21,7 @@ from kschedx.fixes.fix import Fix, steps
 from kschedx.fixes.machine_sets import with_machine_set
 from kschedx.fixes.new_pools import NewPool, joins_pool
 from kschedx.fixes.pool_growth import Growth
+from kschedx.rows.row import Label, Row
 
 _NEW_SIZE: Final = "NEW_SIZE"
 _MAX_LOCAL_NODES: Final = 5

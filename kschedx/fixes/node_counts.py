@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from typing import Final
 
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record, replace
-from kschedx.api.work import MAX_EXTRA_WORK
+from kschedx.base.record import Record, replace
+from kschedx.base.work import MAX_EXTRA_WORK
 from kschedx.cluster.home import Home
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.node_view import NodeView

@@ -11,7 +11,7 @@ from typing import Final, cast
 
 from kschedx.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.home import Home
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.pools import pools_of

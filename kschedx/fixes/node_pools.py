@@ -4,10 +4,10 @@ from collections.abc import Iterator
 
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.work import Allowance, SearchKind
 from kschedx.autoscalers.autoscaler import Autoscaler
 from kschedx.autoscalers.shortfalls import NodePoolShortfall
+from kschedx.base.record import replace
+from kschedx.base.work import Allowance, SearchKind
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import CAPACITY_TYPE
 from kschedx.fixes.edits.added_nodes import AddNode

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.fixes.commands import patch_command
 from kschedx.fixes.edits.edit import PodEdit, Step
 from kschedx.fixes.recreation import recreatable, recreate_command

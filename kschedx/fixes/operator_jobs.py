@@ -5,11 +5,10 @@ from typing import ClassVar, Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import noun_and_names
+from kschedx.base.words import noun_and_names
 from kschedx.cluster.claims import claim_name
 from kschedx.cluster.operators import Operated, operator_of_pod
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.change_effects import TakesEffect
 from kschedx.ecosystem.compared_operators import COMPARED, Additions
@@ -18,6 +17,7 @@ from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, Step, Wording
 from kschedx.fixes.edits.manual import LOSES_DATA
 from kschedx.fixes.recreation import still_waits
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import Snapshot
 
 _KEEPS_JOB: Final = (TakesEffect.BY_ITSELF, TakesEffect.AFTER_DELETION)

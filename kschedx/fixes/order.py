@@ -5,12 +5,11 @@ from itertools import islice
 from typing import Final, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
-from kschedx.api.similar import meant_name
+from kschedx.base.record import Record, replace
+from kschedx.base.similar import meant_name
 from kschedx.cluster.node_kinds import closed_control_plane, is_control_plane, is_one_computer
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import CONTROL_PLANE, TEMPORARY, is_startup_taint
 from kschedx.engine.attempt import Attempt
@@ -51,6 +50,7 @@ from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.edits.resources import LowerPodRequest, LowerRequest
 from kschedx.fixes.edits.workloads import ReduceReplicas
 from kschedx.fixes.fix import Fix
+from kschedx.rows.row import Label, Row
 
 ROLLBACK_PLACE: Final = 2
 """The latest index of a running rollout's rollback among the fixes.

@@ -4,12 +4,12 @@ import enum
 from collections.abc import Iterator
 
 from kschedx.api.pod import Pod
-from kschedx.api.words import agree, format_count, format_range, join_names
+from kschedx.base.words import agree, format_count, format_range, join_names
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.rows import Label, Row, not_simulated, simulated
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import all_victims, eviction_rows
 from kschedx.fixes.prices import Dip
+from kschedx.rows.row import Label, Row, not_simulated, simulated
 from kschedx.simulate.outcome import Outcome, Stop, StopCode
 
 

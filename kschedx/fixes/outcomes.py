@@ -5,8 +5,8 @@ from itertools import dropwhile
 from typing import Any, cast
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property, replace
-from kschedx.api.work import Allowance, SearchKind
+from kschedx.base.record import cached_property, replace
+from kschedx.base.work import Allowance, SearchKind
 from kschedx.cluster.mutations.new_pod import recreated
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.views import ClusterView

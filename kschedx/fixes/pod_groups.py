@@ -12,15 +12,15 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount
-from kschedx.api.record import replace
 from kschedx.api.release import Release
-from kschedx.api.round_amounts import round_up
 from kschedx.api.scheduling import PriorityClass
-from kschedx.api.similar import closest_names
 from kschedx.api.volcano import PodGroup, Queue
-from kschedx.api.work import stop_if_out_of_work
+from kschedx.base.record import replace
+from kschedx.base.similar import closest_names
+from kschedx.base.work import stop_if_out_of_work
 from kschedx.cluster.pod_groups import job_of, pods_of_job
 from kschedx.cluster.references import ObjectName
+from kschedx.cluster.round_amounts import round_up
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.batch import Batch, Group
 from kschedx.engine.causes.cause import Cause

@@ -8,14 +8,13 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.work import extra_work_limit, limit_of_its_own
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.work import extra_work_limit, limit_of_its_own
 from kschedx.cluster.attachments import unattachable_nodes
 from kschedx.cluster.home import Home
 from kschedx.cluster.ownership import template_owner, waits_for
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.restart_groups import stopped_with
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import NOT_CHECKED, FilterResult
@@ -39,6 +38,7 @@ from kschedx.fixes.node_counts import count_placed, find_competitors, plan_nodes
 from kschedx.fixes.order import Order, sort_key
 from kschedx.fixes.outcomes import Outcomes
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
+from kschedx.rows.row import Label, Row
 from kschedx.simulate.experiment import Wanted
 from kschedx.simulate.placing import any_node, quick_attempt
 

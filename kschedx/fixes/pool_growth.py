@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Self
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.placement import ZONE
 from kschedx.cluster.pools import Pool
 from kschedx.cluster.views import ClusterView

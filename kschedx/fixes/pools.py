@@ -5,9 +5,9 @@ from typing import cast
 
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
 from kschedx.autoscalers.autoscaler import Autoscaler
 from kschedx.autoscalers.scale_up import ScaleUp
+from kschedx.base.record import Record
 from kschedx.cluster.pools import pools_of
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import zonal_name

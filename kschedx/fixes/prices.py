@@ -4,15 +4,15 @@ from collections.abc import Sequence
 from typing import Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.published import Hidden
-from kschedx.api.record import Record
-from kschedx.api.words import MAX_NAMES_LISTED, agree, format_count, join_names
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
+from kschedx.base.words import MAX_NAMES_LISTED, agree, format_count, join_names
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import ordinal, pods_of, rollable_owner
 from kschedx.cluster.restart_groups import stopped_with
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.edit import Edit, Wording, apply_to_workload
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.snapshot import Snapshot
 

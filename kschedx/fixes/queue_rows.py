@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
-from kschedx.api.words import agree, few_names
-from kschedx.cluster.rows import Label, Row, not_simulated, simulated
+from kschedx.base.words import agree, few_names
+from kschedx.rows.row import Label, Row, not_simulated, simulated
 from kschedx.simulate.outcome import AdmissionStage, Outcome, QueueEndState
 
 

@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record, cached_property
-from kschedx.api.work import Units, charge
+from kschedx.base.record import Record, cached_property
+from kschedx.base.work import Units, charge
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods

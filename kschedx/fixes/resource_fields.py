@@ -7,7 +7,7 @@ from typing import Any
 
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.operated.places import places_of
 from kschedx.cluster.operated.pod_sets import PodSet, pod_set, with_value
 from kschedx.cluster.operated.run_pods import STAGES, Stage

@@ -2,7 +2,7 @@
 
 from kschedx.api.pod import Pod
 from kschedx.api.pod_fields import RuleKind
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.operated.places import Place, places_of
 from kschedx.cluster.operated.pod_sets import NODE_TERMS, pod_set, with_value, zone_requirement
 from kschedx.cluster.operators import Operated, operator_of_pod, part_of, whole_resource

@@ -4,11 +4,11 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.checks import Check
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.edit import Step
 from kschedx.fixes.shell import in_sequence, pasted_lines
+from kschedx.rows.row import Label, Row
 
 _HELD: Final = "Do the steps that have no command first. Only then run this:"
 _Block = tuple[Label, list[str]]

@@ -10,8 +10,8 @@ import math
 from collections.abc import Iterable, Sequence
 from typing import Any, Generic, TypeVar
 
-from kschedx.api.record import Record, replace
-from kschedx.api.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
+from kschedx.base.record import Record, replace
+from kschedx.base.work import Allowance, SearchKind, Units, charge, stop_if_out_of_work
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.corrections import CorrectNodeLabel
 from kschedx.fixes.edits.edit import Edit, Edits

@@ -5,7 +5,7 @@ import shlex
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.ecosystem.clients import MANAGEMENT_CONTEXT, OPTION_NAMES
 
 IF_LAST_SUCCEEDED: Final = "[ $? -eq 0 ]"

@@ -5,7 +5,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from itertools import islice
 
 from kschedx.api.quantity import PODS
-from kschedx.api.work import Units, charge
+from kschedx.base.work import Units, charge
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

@@ -5,19 +5,19 @@ from itertools import accumulate
 from typing import Any, Final
 
 from kschedx.api.json_patch import Operation, as_document, patched
-from kschedx.api.record import replace
-from kschedx.api.words import agree
 from kschedx.api.workloads.workload import Scalable
+from kschedx.base.record import replace
+from kschedx.base.words import agree
 from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import pod_owner_kind
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.diffs import Diff, diff_of, field_diff
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.edits.drains import SetOperatorField
 from kschedx.fixes.edits.edit import KUBELET, POD_SPEC_PATHS, Step, Wording
 from kschedx.fixes.lasting import Lasting
 from kschedx.fixes.recreation import recreatable, written_spec
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _RECREATED: Final = {

@@ -6,21 +6,21 @@ from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
-from kschedx.api.words import few_names
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Scalable
+from kschedx.base.record import replace
+from kschedx.base.words import few_names
 from kschedx.cluster.managed_by import managed_by
 from kschedx.cluster.names import object_name
 from kschedx.cluster.operators import operator_of
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.scalers import scaler_of
 from kschedx.ecosystem.replica_scalers import HPA, scaler_behind
 from kschedx.fixes.commands import delete_command, kubectl, patch_command
 from kschedx.fixes.diffs import Diff, diff_of, field_diff, source_row
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import Snapshot
 
 

@@ -11,8 +11,8 @@ from collections.abc import Hashable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Final, NamedTuple
 
-from kschedx.api.record import replace
-from kschedx.api.work import Units, charge, stop_if_out_of_work
+from kschedx.base.record import replace
+from kschedx.base.work import Units, charge, stop_if_out_of_work
 from kschedx.kueue.flavors import FlavorChoice, nominate
 from kschedx.kueue.preemption import Target, without
 from kschedx.kueue.queues import Applicant, CohortTree, QueueState

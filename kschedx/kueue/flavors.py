@@ -12,8 +12,8 @@ from enum import IntEnum
 from kschedx.api.kueue import NEVER, TRY_NEXT_FLAVOR, ResourceFlavorSpec
 from kschedx.api.pod import PodSpec
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import NodeSelectorTerm, NodeTerm
+from kschedx.base.record import Record, field, replace
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.kueue.preemption import Target, find_targets, without
 from kschedx.kueue.queues import Applicant, QueueState, Starts, usage_of

@@ -11,7 +11,7 @@ from functools import cache
 
 from kschedx.api.kueue import ClusterQueueSpec, CohortSpec
 from kschedx.api.quantity import CPU, milli, nano, whole
-from kschedx.api.record import cached_property
+from kschedx.base.record import cached_property
 from kschedx.kueue.results import Slot, Usage
 
 Share = tuple[bool, float]

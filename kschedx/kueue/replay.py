@@ -22,7 +22,7 @@ from kschedx.api.kueue import (
 from kschedx.api.optional import ELASTIC, READ_AS
 from kschedx.api.policy import LimitRange
 from kschedx.api.scheduling import RuntimeClass
-from kschedx.api.work import Units, charge
+from kschedx.base.work import Units, charge
 from kschedx.kueue.controllers import KueueState, needs_labels
 from kschedx.kueue.flavors import nominate
 from kschedx.kueue.queues import Applicant, CohortTree, QueueState

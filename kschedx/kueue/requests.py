@@ -12,8 +12,8 @@ from kschedx.api.kueue import KueueWorkload, ResourceSettings
 from kschedx.api.pod import Container, Pod, PodSpec, ResourceList, ResourceRequirements
 from kschedx.api.policy import LimitRange, LimitRangeItem
 from kschedx.api.quantity import amount, from_thousandths, nano
-from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import RuntimeClass
+from kschedx.base.record import Record, replace
 from kschedx.cluster.accounting import Accounting, pod_requests
 from kschedx.ecosystem.kueue_integrations import pod_shape
 from kschedx.kueue.results import InvalidResources, PodSetQuota

@@ -8,7 +8,7 @@ from enum import Enum, auto
 
 from kschedx.api.kueue import KueueSettings, KueueWorkload
 from kschedx.api.node import Taint
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 
 Slot = tuple[str, str]
 """A flavor and a resource. Quota is counted for each such pair."""

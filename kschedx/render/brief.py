@@ -10,15 +10,14 @@ from typing import Any, Final
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.words import (
+from kschedx.base.errors import KschedxError
+from kschedx.base.words import (
     as_sentence,
     end_sentence,
     format_count,
     printable,
     visible_json,
 )
-from kschedx.cluster.rows import Row
 from kschedx.cluster.statements import StatementKind
 from kschedx.render.json import document
 from kschedx.render.statements.check import of_check
@@ -34,6 +33,7 @@ from kschedx.reports.preempt import PreemptReport
 from kschedx.reports.printable import printable_report
 from kschedx.reports.upgrade import RolloutList, RolloutReport
 from kschedx.reports.why import WhyReport
+from kschedx.rows.row import Row
 
 MAX_ANSWER_LENGTH: Final = 6000
 """In characters: below 2,000 tokens, even with object names that take many tokens."""

@@ -8,9 +8,9 @@ from typing import Any, Final, NamedTuple, get_type_hints
 
 import msgspec
 
-from kschedx.api.published import HIDDEN, NAMED, SHORTENED, published
-from kschedx.api.record import Record
-from kschedx.api.words import visible_json
+from kschedx.base.published import HIDDEN, NAMED, SHORTENED, published
+from kschedx.base.record import Record
+from kschedx.base.words import visible_json
 
 API_VERSION: Final = "kschedx.io/v1"
 MAX_NODE_NAMES: Final = 20
@@ -35,7 +35,7 @@ class PublishedField(NamedTuple):
     name: str
     key: str
     marker: str
-    """One of the markers in kschedx.api.published, such as SHORTENED; "" for none."""
+    """One of the markers in kschedx.base.published, such as SHORTENED; "" for none."""
 
 
 @cache

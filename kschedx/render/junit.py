@@ -7,9 +7,9 @@ from collections.abc import Sequence
 from typing import Final
 from xml.etree import ElementTree
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.check.findings import Finding
 from kschedx.cluster.references import ObjectName
-from kschedx.gate.findings import Finding
 from kschedx.reports.check import CheckReport
 from kschedx.snapshot.snapshot import Source
 

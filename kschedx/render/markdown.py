@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.reports.cards.card import WhatToDo
 from kschedx.reports.cards.check import problem_card
 from kschedx.reports.check import CheckReport, Problem
+from kschedx.rows.row import Label, Row
 
 _SPECIAL: Final = lazy_compile(r"([\\`*_{}\[\]#!|~])")
 _BACKTICKS: Final = lazy_compile("`+")

@@ -9,9 +9,9 @@ from urllib.parse import quote
 
 import msgspec
 
-from kschedx.gate.findings import Finding
-from kschedx.gate.rules.rule import CheckRule
-from kschedx.gate.rules.table import RULES
+from kschedx.check.findings import Finding
+from kschedx.check.rules.rule import CheckRule
+from kschedx.check.rules.table import RULES
 from kschedx.reports.check import CheckReport
 from kschedx.snapshot.snapshot import Source
 

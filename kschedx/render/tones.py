@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from kschedx.gate.findings import Severity
+from kschedx.check.findings import Severity
 from kschedx.scenarios.rollout.report import RolloutOutcome
 
 if TYPE_CHECKING:

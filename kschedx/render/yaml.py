@@ -4,13 +4,13 @@ from typing import Any, Final
 
 import yaml
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.words import CI_COMMAND, has_hidden_characters, printable
-from kschedx.cluster.rows import Label
+from kschedx.base.errors import KschedxError
+from kschedx.base.words import CI_COMMAND, has_hidden_characters, printable
 from kschedx.fixes.commands import compact_json
 from kschedx.fixes.edits.edit import Step
 from kschedx.fixes.fix import Fix
 from kschedx.render.json import document
+from kschedx.rows.row import Label
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _UNLIMITED_WIDTH: Final = 1_000_000

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import Final, Self
 
-from kschedx.api.published import Hidden, NodeNames
-from kschedx.api.record import Record
+from kschedx.base.published import Hidden, NodeNames
+from kschedx.base.record import Record
 from kschedx.cluster.references import PodReference
 from kschedx.engine.attempt import Candidate
 from kschedx.explain.forecasts.what_if import Victim, victims_of

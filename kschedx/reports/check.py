@@ -4,13 +4,10 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Self
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record
-from kschedx.api.words import agree, format_count, join_all
-from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Row
-from kschedx.fixes.fix import Fix
-from kschedx.gate.findings import (
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
+from kschedx.base.words import agree, format_count, join_all
+from kschedx.check.findings import (
     Checked,
     CheckOutcome,
     FailOn,
@@ -23,7 +20,10 @@ from kschedx.gate.findings import (
     position,
     remedy_of,
 )
+from kschedx.cluster.references import ObjectName
+from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
+from kschedx.rows.row import Row
 from kschedx.snapshot.files.field_path import ManifestField
 from kschedx.snapshot.snapshot import Source
 
@@ -120,7 +120,7 @@ class Problem(Record):
     @classmethod
     def of(cls, findings: Sequence[Finding]) -> Self:
         """Combine one or more findings with the same cause into one problem."""
-        from kschedx.gate.rules.table import RULE  # slow, and only `check` needs it
+        from kschedx.check.rules.table import RULE  # slow, and only `check` needs it
 
         first, *others = findings
         headline, label = first.headline, first.label
@@ -234,7 +234,7 @@ class CheckReport(Report, kw_only=True):
 
     @property
     def _result(self) -> str:
-        from kschedx.gate.rules.not_checked import NotChecked  # slow, and only `check` needs it
+        from kschedx.check.rules.not_checked import NotChecked  # slow, and only `check` needs it
 
         new = "new " if self.compared_to_base else ""
         counts = Counter(
@@ -268,7 +268,7 @@ class CheckReport(Report, kw_only=True):
         return tuple(filter(self.fails, self.findings))
 
     def fails(self, finding: Finding) -> bool:
-        from kschedx.gate.rules.table import RULE  # slow, and only `check` needs it
+        from kschedx.check.rules.table import RULE  # slow, and only `check` needs it
 
         if self.fail_on_harm and finding.harmed:
             return True

@@ -2,8 +2,8 @@
 
 from typing import Final
 
-from kschedx.api.published import Hidden
-from kschedx.api.words import MAX_NAMES_LISTED, agree, format_count, join_names
+from kschedx.base.published import Hidden
+from kschedx.base.words import MAX_NAMES_LISTED, agree, format_count, join_names
 from kschedx.cluster.pools import Pool
 from kschedx.fixes.fix import Fix, fix_by_number
 from kschedx.reports.report import SimulationReport

@@ -4,17 +4,17 @@ import enum
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Self
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record, replace
-from kschedx.api.words import end_sentence
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import end_sentence
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Row
 from kschedx.explain.diagnoses.kubelet.not_pending import RejectedByKubelet
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.reported.placement import RejectedPods
 from kschedx.fixes.edits.added_nodes import AddedNodes
 from kschedx.fixes.fix import Fix
+from kschedx.rows.row import Row
 
 
 class Forecast(Record):

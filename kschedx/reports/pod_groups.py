@@ -1,13 +1,13 @@
 """The reports of `kschedx why` for a PodGroup or a queue."""
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.words import agree, format_count
-from kschedx.cluster.rows import Label, Row, in_label_order
+from kschedx.base.published import Hidden, published
+from kschedx.base.words import agree, format_count
 from kschedx.cluster.units import Unit
 from kschedx.explain.gangs import GroupExplanation
 from kschedx.fixes.fix import Fix, Fixes, fix_by_number
 from kschedx.reports.queues import QueueRow
 from kschedx.reports.report import Report
+from kschedx.rows.row import Label, Row, in_label_order
 
 
 class BatchReport(Report, kw_only=True):

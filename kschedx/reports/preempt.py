@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.api.published import Hidden, NodeNames, published
-from kschedx.api.record import Record
-from kschedx.api.words import (
+from kschedx.base.published import Hidden, NodeNames, published
+from kschedx.base.record import Record
+from kschedx.base.words import (
     agree,
     begin_sentence,
     best_names,
@@ -16,7 +16,6 @@ from kschedx.api.words import (
 )
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.references import ObjectName, PodReference
-from kschedx.cluster.rows import Row, in_label_order
 from kschedx.engine.attempt import Attempt, Preemption
 from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.room import NO_DEVICES_CODE
@@ -31,6 +30,7 @@ from kschedx.fixes.outcome_rows import scheduled_pods
 from kschedx.reports.candidates import RankedCandidate, Shortlist, may_nominate
 from kschedx.reports.report import PodReport, not_replayed
 from kschedx.reports.victims import EvictedPod, HigherPriority
+from kschedx.rows.row import Row, in_label_order
 from kschedx.simulate.outcome import Outcome
 
 COMPARISON: Final = "Compared from left to right; the first difference decides"

@@ -7,8 +7,8 @@ from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, Final, TypeVar
 
-from kschedx.api.record import Record, replace
-from kschedx.api.words import printable
+from kschedx.base.record import Record, replace
+from kschedx.base.words import printable
 
 Value = TypeVar("Value")
 Part = TypeVar("Part")

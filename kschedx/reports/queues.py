@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import Self
 
-from kschedx.api.published import published
 from kschedx.api.quantity import show
-from kschedx.api.record import Record
-from kschedx.api.words import agree, format_count
+from kschedx.base.published import published
+from kschedx.base.record import Record
+from kschedx.base.words import agree, format_count
 from kschedx.engine.batch import QueueState
 from kschedx.reports.report import Report
 

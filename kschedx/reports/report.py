@@ -3,16 +3,16 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.api.published import Hidden, NodeNames, published
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, as_sentence, end_sentence, join_names
-from kschedx.api.work import SearchKind
+from kschedx.base.published import Hidden, NodeNames, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, as_sentence, end_sentence, join_names
+from kschedx.base.work import SearchKind
 from kschedx.cluster.references import PodReference
-from kschedx.cluster.rows import Label, Row
 from kschedx.explain.rejections.blockers import ReportedCause
 from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.reports.verdict import Verdict
+from kschedx.rows.row import Label, Row
 from kschedx.simulate.outcome import LastingLoss
 
 _WARNING_LABELS: Final = (Label.THEN, Label.HARM, Label.UNSURE, Label.NOTE)

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping
 from typing import Self
 
-from kschedx.api.published import Hidden, NodeNames, published
-from kschedx.api.record import field, replace
-from kschedx.api.words import Paragraph, format_count, join_names
+from kschedx.base.published import Hidden, NodeNames, published
+from kschedx.base.record import field, replace
+from kschedx.base.words import Paragraph, format_count, join_names
 from kschedx.cluster.references import PodReference
 from kschedx.engine.attempt import Attempt, NodeScore
 from kschedx.explain.rejections.blockers import (

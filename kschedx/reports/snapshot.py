@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from kschedx.api.published import published
-from kschedx.api.record import Record
-from kschedx.api.words import Paragraph, format_count
+from kschedx.base.published import published
+from kschedx.base.record import Record
+from kschedx.base.words import Paragraph, format_count
 
 _MAX_KINDS: Final = 8
 _MEGABYTE: Final = 1_000_000

@@ -4,15 +4,15 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record, field
-from kschedx.api.words import agree, few_names, format_count, join_all, join_names
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, field
+from kschedx.base.words import agree, few_names, format_count, join_all, join_names
+from kschedx.check.findings import Suspect
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.fix import Fix, fix_by_number
-from kschedx.gate.findings import Suspect
 from kschedx.reports.report import Report, SimulationReport, warnings_in
 from kschedx.reports.verdict import WOULD_COMPLETE, Answer, Verdict
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.rollout.report import (
     ArrivalSearch,
     FailedEdits,

@@ -3,8 +3,8 @@
 import enum
 from typing import Final
 
-from kschedx.api.record import Record
-from kschedx.api.words import as_sentence, begin_sentence
+from kschedx.base.record import Record
+from kschedx.base.words import as_sentence, begin_sentence
 
 WOULD_COMPLETE: Final = "would complete"
 """The words for a rollout or a drain whose Outcome reaches its goal."""

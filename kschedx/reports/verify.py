@@ -4,9 +4,9 @@ from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Final
 
-from kschedx.api.published import published
-from kschedx.api.record import Record, field
-from kschedx.api.words import Paragraph, agree, format_count
+from kschedx.base.published import published
+from kschedx.base.record import Record, field
+from kschedx.base.words import Paragraph, agree, format_count
 from kschedx.cluster.references import PodReference
 from kschedx.explain.rejections.blockers import ReportedCause
 from kschedx.explain.reported.agreement import AgreementStatus

@@ -1,8 +1,8 @@
 """What becomes of the pods that a preemption evicts, at the pod's priority or at a higher one."""
 
-from kschedx.api.published import NodeNames, published
-from kschedx.api.record import Record
-from kschedx.api.words import join_names
+from kschedx.base.published import NodeNames, published
+from kschedx.base.record import Record
+from kschedx.base.words import join_names
 from kschedx.cluster.references import PodReference
 from kschedx.simulate.outcome import Outcome
 

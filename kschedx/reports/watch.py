@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kschedx.api.record import Record
-from kschedx.api.words import agree, format_count
+from kschedx.base.record import Record
+from kschedx.base.words import agree, format_count
 
 
 class PendingWorkload(Record, kw_only=True):

@@ -6,16 +6,15 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import replace
-from kschedx.api.words import (
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import replace
+from kschedx.base.words import (
     agree,
     format_count,
     join_names,
 )
 from kschedx.cluster.names import BARE_POD
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.rows import Row
 from kschedx.cluster.surroundings import AlsoReported
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
@@ -28,6 +27,7 @@ from kschedx.fixes.fix import Fix, Fixes, fix_by_number
 from kschedx.reports.overview import Incident, OverviewRow, overview_rows
 from kschedx.reports.report import Report
 from kschedx.reports.settled import Settled
+from kschedx.rows.row import Row
 
 _RECORDED: Final = {
     AgreementStatus.AGREES: "matching",

@@ -5,9 +5,9 @@ from functools import partial
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.autoscalers.factory import Autoscaling
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_kinds import closed_control_plane
 from kschedx.cluster.pod_view import PodView

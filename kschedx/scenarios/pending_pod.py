@@ -3,11 +3,11 @@
 from collections.abc import Iterable
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.autoscalers.scale_up import ScaleUp
-from kschedx.cluster.rows import Label
+from kschedx.base.record import replace
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.evidence import Evidence, plain_evidence
+from kschedx.rows.row import Label
 from kschedx.scenarios.summary import Summary
 from kschedx.simulate.autoscaler import cluster_now, scale_up
 from kschedx.simulate.live_pod import LivePod

@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from typing import Final
 
-from kschedx.api.words import agree, few_names
+from kschedx.base.words import agree, few_names
 from kschedx.cluster.health import fault_of
 from kschedx.cluster.names import name_owner, relative_name
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS, IN_PROGRESS

@@ -8,15 +8,14 @@ from collections.abc import Callable, Container, Iterator, Sequence
 from functools import cache, partial
 from typing import Any, Final, cast
 
-from kschedx.api.record import replace
-from kschedx.api.work import Allowance, SearchKind
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.base.record import replace
+from kschedx.base.work import Allowance, SearchKind
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT
 from kschedx.cluster.ownership import Owner, pods_of
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.quotas import QuotaRefusal, next_quota_refusals
-from kschedx.cluster.rows import Label, Row, simulated
 from kschedx.cluster.workload import WorkloadState, has_failure_on_record
 from kschedx.explain.evidence import Subject, workload_evidence
 from kschedx.explain.investigation import Investigation, investigate
@@ -39,6 +38,7 @@ from kschedx.fixes.order import in_order
 from kschedx.fixes.outcomes import with_new_nodes
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
+from kschedx.rows.row import Label, Row, simulated
 from kschedx.scenarios.pending_pod import evidence_of
 from kschedx.scenarios.rollout.fixes import (
     RolloutFixes,

@@ -6,9 +6,9 @@ A Deployment, for example, may keep old pods until a new one is Ready.
 from __future__ import annotations
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.deletions import RecreatePods

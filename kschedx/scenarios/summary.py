@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, format_count, noun_and_names
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, format_count, noun_and_names
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import losses_in_words, workload_in_words
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.pods import name_pods
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.outcome import LastingLoss, Outcome

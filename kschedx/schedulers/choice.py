@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from kschedx.api.core import ConfigMap
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 
 if TYPE_CHECKING:
     from kschedx.schedulers.kube.configuration import KubeBasedName

@@ -3,10 +3,10 @@
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from kschedx.api.errors import UsageError
 from kschedx.api.optional import VOLCANO
-from kschedx.api.record import Record, replace
 from kschedx.api.release import DEFAULT, Release, parse_release
+from kschedx.base.errors import UsageError
+from kschedx.base.record import Record, replace
 from kschedx.engine.scheduler import Scheduler
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.kube.configuration import KubeConfiguration, parse_configuration

@@ -6,14 +6,14 @@ New pods and claims get UIDs and defaults. The reasons to refuse a pod come from
 
 from functools import partial
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.record import replace
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kschedx.api.workloads.workload import REVISION_LABEL, Workload
+from kschedx.base.caching import cached_for_last
+from kschedx.base.record import replace
 from kschedx.cluster.mutations.new_pod import admit_copy, admit_pod, next_pod_of
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal

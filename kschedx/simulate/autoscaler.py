@@ -15,11 +15,11 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.autoscalers.factory import Autoscaling
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import ScaleUp
+from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.needs import Need, NeedKind

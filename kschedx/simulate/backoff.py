@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from fractions import Fraction
 from typing import Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal

@@ -12,8 +12,8 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
-from kschedx.api.work import spare_limit
+from kschedx.base.record import replace
+from kschedx.base.work import spare_limit
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_view import PodView

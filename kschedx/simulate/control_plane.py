@@ -8,9 +8,9 @@ from types import MappingProxyType
 from typing import Final, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property
 from kschedx.api.release import Release
 from kschedx.autoscalers.factory import Autoscaling
+from kschedx.base.record import cached_property
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

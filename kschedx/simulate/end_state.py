@@ -8,8 +8,8 @@ from kschedx.api.karpenter import NodePool
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.names import workload_kind_and_name
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import Owner, workload_kind

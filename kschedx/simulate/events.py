@@ -4,7 +4,7 @@ import heapq
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
 
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.live_pod import LivePod

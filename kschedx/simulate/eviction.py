@@ -10,7 +10,7 @@ from fractions import Fraction
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World

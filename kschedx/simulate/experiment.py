@@ -8,9 +8,9 @@ from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.work import MAX_EXTRA_WORK, Units, extra_work_limit, stop_if_out_of_work
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.work import MAX_EXTRA_WORK, Units, extra_work_limit, stop_if_out_of_work
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner, owner_of, rollable_owner
 from kschedx.cluster.pod_view import PodView

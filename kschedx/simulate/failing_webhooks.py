@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator
 from functools import cache
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, replace
 from kschedx.cluster.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.reported_refusals import WEBHOOK_FAILS, lasts

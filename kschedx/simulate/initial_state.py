@@ -6,7 +6,6 @@ from collections.abc import Callable, Hashable, Iterable, Mapping, Sequence
 from functools import cache
 from typing import Any, Final
 
-from kschedx.api.caching import LazyDict
 from kschedx.api.event import Event
 from kschedx.api.lease import Lease
 from kschedx.api.meta import Object
@@ -14,9 +13,10 @@ from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.storage import PersistentVolume
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.caching import LazyDict
+from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.cluster.attachments import ATTACHMENT_KINDS, Attached, find_attachments, holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.claims import claim_name

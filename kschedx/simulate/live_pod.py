@@ -2,8 +2,8 @@
 
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property
 from kschedx.api.workloads.workload import REVISION_LABEL
+from kschedx.base.record import Record, cached_property
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner, ordinal
 from kschedx.cluster.pod_view import PodView

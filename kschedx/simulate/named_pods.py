@@ -2,7 +2,7 @@
 
 When a simulation starts, these pods become one `NamedPods` workload, which is in no snapshot.
 `OrderedController` in `controllers/ordered.py` replaces them as the operator's row says. `check`
-changes or creates that workload from the custom resources in the manifests (`gate/operated.py`).
+changes or creates that workload from the custom resources in the manifests (`check/operated.py`).
 """
 
 from collections import Counter
@@ -12,12 +12,12 @@ from typing import Final
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.workloads.named_pod import NamedPod
 from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.operators import Operated, operator_of_pod, whole_resource
 from kschedx.cluster.ownership import Owner, owner_of

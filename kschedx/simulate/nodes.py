@@ -11,7 +11,7 @@ from functools import partial
 from typing import Final
 
 from kschedx.api.node import NO_SCHEDULE, UNSCHEDULABLE, Node, Taint
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.daemon_pods import static_pods
 from kschedx.cluster.new_nodes import drivers_objects
 from kschedx.cluster.ownership import owner_of

@@ -24,8 +24,8 @@ from enum import Enum, auto
 from itertools import islice
 from typing import Final, Generic, Protocol, TypeVar
 
-from kschedx.api.record import Record
-from kschedx.api.work import extra_work_limit
+from kschedx.base.record import Record
+from kschedx.base.work import extra_work_limit
 from kschedx.simulate.shared_results import SharedResults
 
 MAX_RUNS: Final = 8

@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterator, Sequence
 from typing import Final, Self
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import Owner

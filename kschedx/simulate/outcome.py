@@ -6,8 +6,8 @@ import enum
 from collections.abc import Iterable, Sequence
 from typing import Final
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record, replace
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import Final
 
-from kschedx.api.work import Units
+from kschedx.base.work import Units
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import filterfalse
 
-from kschedx.api.caching import LazyDict
-from kschedx.api.overlay import updated
 from kschedx.api.pod import Pod
+from kschedx.base.caching import LazyDict
+from kschedx.base.overlay import updated
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.snapshot_pods import SnapshotPods

@@ -12,12 +12,12 @@ from typing import NamedTuple
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.revision import Revision
 from kschedx.api.workloads.workload import CHANGED_FIELDS, RESTART_ANNOTATION, Workload
+from kschedx.base.record import replace
 from kschedx.cluster.events import Reported
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.named_objects import NAMED, names_in

@@ -18,9 +18,9 @@ from typing import TypeGuard
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, field, replace
-from kschedx.api.words import few_names
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.words import few_names
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner, template_of

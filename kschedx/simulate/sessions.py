@@ -2,9 +2,9 @@
 
 from typing import Final
 
-from kschedx.api.record import replace
 from kschedx.api.volcano import PodGroup
-from kschedx.api.words import join_names
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.pod_groups import group_name, new_group, unread_kinds, with_group
 from kschedx.engine.batch import Batch, Group

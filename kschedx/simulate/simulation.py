@@ -12,9 +12,9 @@ from fractions import Fraction
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
 
-from kschedx.api.record import replace
-from kschedx.api.work import Units, charge
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
+from kschedx.base.work import Units, charge
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_view import PodView

@@ -5,9 +5,9 @@ from collections.abc import Mapping, Sequence
 from functools import cache
 from typing import Final
 
-from kschedx.api.caching import LazyDict
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property
+from kschedx.base.caching import LazyDict
+from kschedx.base.record import cached_property
 from kschedx.cluster.clock import Calendar, Seconds
 from kschedx.cluster.ownership import (
     Owner,

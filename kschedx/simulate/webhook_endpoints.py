@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 
 from kschedx.api.core import Service
-from kschedx.api.record import Record
 from kschedx.api.webhooks import Webhook
+from kschedx.base.record import Record
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.reported_refusals import WEBHOOK_FAILS
 from kschedx.cluster.webhooks import is_asked, required_webhooks, selects, service_pods

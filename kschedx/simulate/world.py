@@ -14,11 +14,11 @@ from typing import Any, ClassVar, Final, TypeVar
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod, PodCondition
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.work import Units, charge, stop_if_out_of_work
 from kschedx.api.workloads.workload import Workload
 from kschedx.autoscalers.scale_up import ScaleUp
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.work import Units, charge, stop_if_out_of_work
 from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Seconds, Timing

@@ -13,7 +13,6 @@ from typing import Any, Final, TypeVar
 import msgspec.inspect as types
 
 from kschedx.api.cluster_autoscaler import DAEMON_POD, SCALE_UP_DELAY
-from kschedx.api.credentials import without_credentials
 from kschedx.api.meta import StringMap, Struct
 from kschedx.api.optional import (
     ELASTIC,
@@ -25,7 +24,6 @@ from kschedx.api.optional import (
 )
 from kschedx.api.pod import PodCondition
 from kschedx.api.quantity import is_quantity
-from kschedx.api.record import replace
 from kschedx.api.vertical_autoscaler import STARTUP_BOOST, VPA_UPDATES, VpaUpdates
 from kschedx.api.workloads.argo_rollout import SCALE_DOWN_DEADLINE
 from kschedx.api.workloads.leaderworkerset import (
@@ -33,6 +31,8 @@ from kschedx.api.workloads.leaderworkerset import (
     RECREATE_AFTER_START,
     SUBGROUP_EXCLUSIVE_TOPOLOGY,
 )
+from kschedx.base.credentials import without_credentials
+from kschedx.base.record import replace
 from kschedx.ecosystem.compared_operators import NO_DEFAULT_SPREAD, POD_PATCH
 from kschedx.ecosystem.deploy_tools import (
     FLUX_APPLY,

@@ -13,11 +13,11 @@ from kschedx.api.cluster_autoscaler import (
     AutoscalerStatus,
     NodeGroupStatus,
 )
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import StringMap
 from kschedx.api.node import Node
-from kschedx.api.record import replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.ecosystem.event_phrases import only_phrases
 from kschedx.ecosystem.quota_figures import quota_figures
 from kschedx.snapshot.files.convert import WrongTypeError, convert

@@ -18,9 +18,9 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import MIRROR, Pod, PodCondition
-from kschedx.api.record import replace
 from kschedx.api.storage import ObjectReference, PersistentVolume, PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.ecosystem.event_phrases import (
     KARPENTER_COMPONENTS,
     NO_CAPACITY,

@@ -10,7 +10,7 @@ from typing import Final
 
 from kschedx.api.cluster_autoscaler import NodeGroupStatus
 from kschedx.api.node import Node
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.ecosystem import node_groups as known
 from kschedx.ecosystem.karpenter import ZONE
 

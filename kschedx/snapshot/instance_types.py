@@ -14,11 +14,11 @@ from typing import Any, Final
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.karpenter import InstanceType, Offering
 from kschedx.api.quantity import Quantity
-from kschedx.api.record import Record
 from kschedx.api.selectors import EXISTS, IN, NodeSelectorRequirement
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
 from kschedx.ecosystem.ec2_families import hardware_labels
 from kschedx.ecosystem.karpenter import AWS, ZONE_ID
 

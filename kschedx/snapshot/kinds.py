@@ -8,11 +8,8 @@ from typing import Any, Final
 from urllib.parse import quote
 
 from kschedx.api import optional
-from kschedx.api.caching import LazyDict
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.core import ConfigMap, Namespace, Service, ServiceAccount
-from kschedx.api.deferred import DeferredClass
-from kschedx.api.errors import UsageError
 from kschedx.api.event import Event
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.karpenter import EC2NodeClass, NodeClaim, NodePool
@@ -23,9 +20,7 @@ from kschedx.api.optional import KUEUE_GROUP, KUEUE_MAP, VOLCANO_MAP
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
-from kschedx.api.record import Record, cached_property
 from kschedx.api.scheduling import KubePodGroup, KubeWorkload, PriorityClass, RuntimeClass
-from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.storage import (
     CSIDriver,
     CSINode,
@@ -52,6 +47,11 @@ from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.api.workloads.revision import ControllerRevision, Revision
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import PodOwner, Rollable, Workload
+from kschedx.base.caching import LazyDict
+from kschedx.base.deferred import DeferredClass
+from kschedx.base.errors import UsageError
+from kschedx.base.record import Record, cached_property
+from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.ecosystem.operators import OWNER_KINDS
 from kschedx.snapshot.custom_resources import TYPES
 

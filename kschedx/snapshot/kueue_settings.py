@@ -6,11 +6,11 @@ from typing import Final
 import msgspec
 
 from kschedx.api.core import ConfigMap
-from kschedx.api.errors import KschedxError
 from kschedx.api.kueue import ADMISSION_GATES, KueueSettings
 from kschedx.api.meta import StringMap
 from kschedx.api.optional import KUEUE_MAP
-from kschedx.api.record import replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
 from kschedx.snapshot.config_maps import yaml_values
 from kschedx.snapshot.files.convert import WrongTypeError, convert
 from kschedx.snapshot.snapshot import Snapshot

@@ -9,10 +9,10 @@ from typing import Final
 
 import msgspec
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object, Struct
 from kschedx.api.node import Node
 from kschedx.api.policy import LimitRange
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.snapshot.snapshot import Original, with_annotation
 
 NODE_WRITERS: Final = "kschedx.io/written-by"

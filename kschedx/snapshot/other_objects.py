@@ -6,13 +6,13 @@ from itertools import islice
 from typing import Any, Final
 
 from kschedx.api.event import Event
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.other_object import GenericStatus, OtherObject
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.workload import WorkloadCondition
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.ecosystem.conditions import BAD_IF_TRUE, GOOD_IF_TRUE
 from kschedx.ecosystem.drift import undoes_patches
 from kschedx.snapshot.files.convert import WrongTypeError, convert

@@ -10,10 +10,10 @@ from typing import Any, Final, TypeVar
 from msgspec import DecodeError, json
 from msgspec.structs import force_setattr
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.meta import Object, Struct
-from kschedx.api.overlay import Overlay, changed_keys, updated
-from kschedx.api.record import Record, field, replace
+from kschedx.base.caching import cached_for_last
+from kschedx.base.overlay import Overlay, changed_keys, updated
+from kschedx.base.record import Record, field, replace
 from kschedx.snapshot import kinds
 from kschedx.snapshot.custom_resources import TYPES, CustomResource
 

@@ -4,9 +4,9 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import StringMap
 from kschedx.api.volcano import ACTIONS, PLUGINS
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.config_maps import yaml_values
 
 VOLCANO_FILE: Final = "volcano-scheduler.conf"

@@ -208,8 +208,8 @@ def test_overview_lists_a_job_that_is_admitted_but_suspended():
 def test_search_at_the_work_limit_is_shorter_and_says_so(monkeypatch):
     words = question("02-quota-in-use")
     whole = admission(*words)["fixes"]
-    monkeypatch.setattr("kschedx.api.work.MAX_WORK", 1000)
-    monkeypatch.setattr("kschedx.api.work.MAX_WORK_PER_POD", 0)
+    monkeypatch.setattr("kschedx.base.work.MAX_WORK", 1000)
+    monkeypatch.setattr("kschedx.base.work.MAX_WORK_PER_POD", 0)
 
     short = admission(*words)["fixes"]
 

@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.answers.upgrade_list import simulate_all
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.simulate.named_pods import named_pods
 from kschedx.snapshot.redact.redact import Redaction
 from tests.simulate import operators

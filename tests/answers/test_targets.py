@@ -5,10 +5,10 @@ import pytest
 from kschedx.answers.pod_groups import why_group_or_queue
 from kschedx.answers.targets import find_node, find_pod_named, find_target
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import node, pod, setup, snapshot
 

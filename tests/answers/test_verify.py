@@ -12,8 +12,8 @@ from kschedx.answers.verify import verify
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.record import replace
 from kschedx.api.release import parse_release
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.reported.agreement import AgreementStatus

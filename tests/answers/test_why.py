@@ -9,9 +9,9 @@ import pytest
 from kschedx.answers.replay import Replay
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.meta import Object
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import from_labels, parse_selector_text
+from kschedx.base.record import replace
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.reported.agreement import AgreementStatus
 from kschedx.explain.situation import Situation

@@ -2,10 +2,10 @@
 
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.feature_gate_table import COLUMNS
 from kschedx.api.feature_gates import HISTORIES, REFUSED, RELEVANT, is_on_by_default
 from kschedx.api.release import NEWEST, OLDEST, parse_release
+from kschedx.base.errors import KschedxError
 
 
 @pytest.mark.parametrize(

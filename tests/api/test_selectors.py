@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.selectors import parse_selector_text
+from kschedx.base.errors import KschedxError
 
 WEB = {"app": "web", "tier": "front", "example.com/team": "a"}
 

@@ -38,7 +38,7 @@ def test_every_kind_of_reason_has_words() -> None:
 def test_answer_says_when_no_work_is_left_for_a_search_of_fixes(monkeypatch) -> None:
     question = QUESTIONS["autoscaler/limit-is-reached"]
     assert "Raise limits.cpu" in ask(*question).out
-    monkeypatch.setattr("kschedx.api.work.MAX_WORK", -(10**6))
+    monkeypatch.setattr("kschedx.base.work.MAX_WORK", -(10**6))
 
     card = parts_of(ask(*question).out)
 
@@ -49,8 +49,8 @@ def test_answer_says_when_no_work_is_left_for_a_search_of_fixes(monkeypatch) -> 
 @pytest.mark.slow
 def test_answer_says_when_the_search_for_a_higher_limit_has_run_out(tmp_path, monkeypatch):
     """Other pods take whatever a higher limit allows, and each instance type suggests a limit."""
-    monkeypatch.setattr("kschedx.api.work.MAX_WORK", 1_000_000)
-    monkeypatch.setattr("kschedx.api.work.MAX_WORK_PER_POD", 0)
+    monkeypatch.setattr("kschedx.base.work.MAX_WORK", 1_000_000)
+    monkeypatch.setattr("kschedx.base.work.MAX_WORK_PER_POD", 0)
     cluster = Path(QUESTIONS["autoscaler/limit-is-reached"][-1]).read_text()
     pod = cluster.rpartition("---\n")[2]
     others = "".join(f"---\n{pod.replace('api-1', f'a-{number}')}" for number in range(450))

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.snapshot.files.yaml_values import read_value
-from tests.gate.sets import COMPLETE, node, workload
+from tests.check.sets import COMPLETE, node, workload
 
 pytestmark = pytest.mark.slow
 

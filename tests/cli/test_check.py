@@ -11,11 +11,11 @@ import jsonschema
 import pytest
 import xmlschema
 
+from kschedx.check.rules.table import RULES
 from kschedx.cli.main import run
-from kschedx.gate.rules.table import RULES
 from kschedx.render.github import render_github
 from kschedx.render.markdown import render_markdown
-from tests.gate.sets import (
+from tests.check.sets import (
     budget,
     cluster,
     existing_set,

@@ -12,7 +12,7 @@ import pytest
 
 from kschedx.cli.main import run
 from kschedx.snapshot.files.yaml_values import read_value
-from tests.gate.sets import COMPLETE, budget, document, existing_set, node, pod_spec, workload
+from tests.check.sets import COMPLETE, budget, document, existing_set, node, pod_spec, workload
 from tests.screens import Screen
 
 NOWHERE = workload("Deployment", "web", 2, "1", nodeSelector={"disk": "nowhere"})

@@ -13,7 +13,6 @@ import kschedx
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.completion import complete_pod
 from kschedx.cli.main import run
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.render.brief import render_brief
@@ -21,6 +20,7 @@ from kschedx.render.text.card import render_card
 from kschedx.render.text.page import Style
 from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
 from kschedx.reports.printable import printable_report
+from kschedx.rows.row import Label, Row
 from tests.builders import RELEASE, setup
 from tests.loading import load
 from tests.questions import ask

@@ -10,7 +10,7 @@ import pytest
 import typer
 
 from kschedx import __version__
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.cli import main as command_line
 from kschedx.cli.options import Verbose
 

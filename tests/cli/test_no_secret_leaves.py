@@ -13,7 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kschedx.api.credentials import without_credentials
+from kschedx.base.credentials import without_credentials
 from kschedx.cli.main import run
 from kschedx.cluster.revisions import TEMPLATE_FACTS
 from kschedx.ecosystem.operators import POD_SPEC, Scalar

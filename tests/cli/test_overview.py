@@ -221,7 +221,7 @@ def test_urgent_rows_have_fix_1_of_their_full_answers(why: Why) -> None:
 
 
 def test_row_has_no_fix_from_a_search_that_was_cut_short(why: Why, monkeypatch) -> None:
-    monkeypatch.setattr("kschedx.api.work._MAX_WORK_OF_OVERVIEW", 1000)
+    monkeypatch.setattr("kschedx.base.work._MAX_WORK_OF_OVERVIEW", 1000)
 
     report = json.loads(why(TWO_CAUSES, "-o", "json"))
 

@@ -10,8 +10,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from kschedx.api.spread import map_sequentially
-from kschedx.api.words import OnProgress, no_progress
+from kschedx.base.parallel import map_sequentially
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cli import processes
 from kschedx.cli.processes import spread
 

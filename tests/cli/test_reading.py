@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.cli.main import run
 from kschedx.cli.reading import parse_gates
 

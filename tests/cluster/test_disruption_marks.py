@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.api.record import replace
 from kschedx.autoscalers.karpenter.candidates import is_reschedulable
+from kschedx.base.record import replace
 from tests.builders import pod, snapshot
 
 

@@ -19,7 +19,7 @@ from kschedx.cluster.ownership import Owner, pods_by_owner, pods_of
 from kschedx.cluster.workload import NotCreated, state_of
 from kschedx.cluster.workload_progress import why_not_replaced
 from tests.builders import RELEASE, pod, snapshot
-from tests.gate import sets
+from tests.check import sets
 
 TEMPLATE = {
     "spec": {

@@ -12,7 +12,7 @@ from typing import Any, Final, get_type_hints
 import typer
 
 import kschedx
-from kschedx.api.published import HIDDEN
+from kschedx.base.published import HIDDEN
 from kschedx.cli import main
 from kschedx.cli.mcp_tools import create_server
 from kschedx.cli.options import AutoscalerOptions, Display, Sources

@@ -12,11 +12,11 @@ from typing import Any
 import msgspec
 
 from kschedx.api.quantity import CPU
-from kschedx.api.record import replace
 from kschedx.api.release import parse_release
 from kschedx.api.workloads.argo_rollout import ArgoRollout
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL, Workload
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner
 from kschedx.schedulers.kube.cycle import KubeScheduler

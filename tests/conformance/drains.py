@@ -14,9 +14,9 @@ from typing import Any
 import msgspec
 
 from kschedx.api.node import Node
-from kschedx.api.record import replace
 from kschedx.api.release import parse_release
 from kschedx.api.selectors import EVERYTHING, parse_selector_text
+from kschedx.base.record import replace
 from kschedx.cli.options import parse_duration
 from kschedx.cluster.clock import Timing
 from kschedx.scenarios.drain.kubectl import BlockReason, DrainOptions, UnevictedPod

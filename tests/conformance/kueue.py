@@ -9,7 +9,7 @@ from typing import Any
 
 from kschedx.api.optional import KUEUE_MAP
 from kschedx.api.quantity import exact
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Calendar
 from kschedx.kueue.replay import replay_admission
 from kschedx.kueue.results import AdmissionRound, AdmissionState, WorkloadVerdict

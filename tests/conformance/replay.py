@@ -11,8 +11,8 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.release import Release, parse_release
+from kschedx.base.errors import KschedxError
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt

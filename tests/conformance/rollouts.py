@@ -19,9 +19,9 @@ import msgspec
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount, exact
-from kschedx.api.record import replace
 from kschedx.api.release import parse_release
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Timing
 from kschedx.scenarios.rollout.change import rollables
 from kschedx.schedulers.kube.cycle import KubeScheduler

@@ -5,8 +5,8 @@ import gzip
 import msgspec
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.release import parse_release
+from kschedx.base.errors import KschedxError
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import FilterResult

@@ -10,7 +10,7 @@ from functools import cache
 
 import pytest
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.scenarios.drain.description import describe

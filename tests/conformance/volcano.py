@@ -11,9 +11,9 @@ from typing import Any
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.quantity import MEMORY, PODS, canonical
-from kschedx.api.record import replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.queues import ClusterOvercommitted, QueueFull

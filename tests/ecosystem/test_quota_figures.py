@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.api.credentials import without_credentials
+from kschedx.base.credentials import without_credentials
 from kschedx.cluster.events import Reported
 from kschedx.ecosystem.event_phrases import Meaning, only_phrases
 

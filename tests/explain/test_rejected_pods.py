@@ -7,9 +7,9 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.replicaset import ReplicaSet
-from kschedx.cluster.rows import Label
 from kschedx.reports.cards.why_rows import other_pod_rows
 from kschedx.reports.why import WhyReport
+from kschedx.rows.row import Label
 from tests.builders import node, pod, setup, snapshot
 from tests.questions import FIXTURES, ask
 from tests.screens import flat

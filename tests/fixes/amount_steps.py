@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from functools import singledispatch
 
 from kschedx.api.quantity import CPU, amount, exact, unit
-from kschedx.api.record import replace
 from kschedx.api.release import Release
-from kschedx.api.round_amounts import round_amounts, round_up
 from kschedx.api.scheduling import PriorityClass
+from kschedx.base.record import replace
 from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.mutations.new_pod import admit_pod
+from kschedx.cluster.round_amounts import round_amounts, round_up
 from kschedx.explain.kueue.fixes import QueueingChange
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.autoscaler import RaiseNodePoolLimit

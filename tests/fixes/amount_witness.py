@@ -6,7 +6,7 @@ from typing import NamedTuple
 from unittest import mock
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.explain.kueue.fixes import AdmissionFixSearch, QueueingChange
 from kschedx.fixes import advice
 from kschedx.fixes.edits.added_nodes import AddNode

@@ -3,8 +3,8 @@
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
-from kschedx.cluster.rows import Label
 from kschedx.fixes.fix import Fix, Fixes
+from kschedx.rows.row import Label
 from tests.builders import replay, snapshot
 
 

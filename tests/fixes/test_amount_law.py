@@ -12,7 +12,7 @@ from unittest import mock
 
 import pytest
 
-from kschedx.api.work import charge
+from kschedx.base.work import charge
 from kschedx.explain.kueue.fixes import AdmissionFixSearch
 from kschedx.fixes import edits
 from kschedx.fixes.edits.edit import Edit

@@ -7,10 +7,9 @@ from typing import ClassVar
 import pytest
 
 from kschedx.api.node import Taint
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.deletions import DeletePods
 from kschedx.fixes.edits.edit import Approach, Cost, KeyedEdit, Step
@@ -22,6 +21,7 @@ from kschedx.render.text.card import write_what_to_do
 from kschedx.render.text.fixes import render_fix
 from kschedx.render.text.page import Page, Style
 from kschedx.reports.cards.card import WhatToDo
+from kschedx.rows.row import Label
 from kschedx.simulate.outcome import Evictions, Outcome, Stop, StopCode
 from tests.builders import cluster, node, pod
 from tests.fixes.found import texts

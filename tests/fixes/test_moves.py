@@ -113,8 +113,8 @@ def test_budget_that_allows_nothing_keeps_its_pods(run):
 
 
 def test_search_says_when_the_work_limit_has_stopped_it(run, monkeypatch):
-    monkeypatch.setattr("kschedx.api.work.MAX_WORK", 0)
-    monkeypatch.setattr("kschedx.api.work.MAX_WORK_PER_POD", 0)
+    monkeypatch.setattr("kschedx.base.work.MAX_WORK", 0)
+    monkeypatch.setattr("kschedx.base.work.MAX_WORK_PER_POD", 0)
 
     assert first_moves(run, FRAGMENTED) == ([], "limit")
 

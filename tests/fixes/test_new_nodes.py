@@ -10,9 +10,9 @@ from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.cluster.new_nodes import per_node_labels
-from kschedx.cluster.rows import Label
 from kschedx.fixes.new_nodes import node_like
 from kschedx.fixes.pods import fixes_for_pod
+from kschedx.rows.row import Label
 from tests.builders import cluster, node, pod, setup, snapshot
 from tests.fixes.found import fixes_for, texts
 

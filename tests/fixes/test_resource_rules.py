@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from kschedx.cluster.rows import Label
 from kschedx.explain.explanation import Explanation
+from kschedx.rows.row import Label
 from tests.explain.test_foreign_rules import HOSTNAME, REQUIRED
 from tests.explain.test_foreign_rules_of_custom_kinds import explained, said
 from tests.fixes.found import texts

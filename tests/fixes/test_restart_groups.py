@@ -7,9 +7,9 @@ import pytest
 
 from kschedx.api.pod import Pod
 from kschedx.cluster.restart_groups import stopped_with
-from kschedx.cluster.rows import Label
 from kschedx.fixes.edits.deletions import DeletePods
 from kschedx.fixes.harm import harm
+from kschedx.rows.row import Label
 from tests.builders import replay
 from tests.explain.test_foreign_rules_of_custom_kinds import explained, group, said
 from tests.fixes.found import texts

@@ -5,10 +5,10 @@ import subprocess
 
 import pytest
 
-from kschedx.cluster.rows import Label
 from kschedx.fixes.edits.edit import Step
 from kschedx.fixes.run_rows import command_rows, script
 from kschedx.fixes.shell import pasted_lines, script_lines, with_cleanup, with_options
+from kschedx.rows.row import Label
 from tests.questions import ask
 from tests.screens import Screen
 from tests.simulate.clusters import deployment, node, spec

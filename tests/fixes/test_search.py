@@ -1,6 +1,6 @@
 """The search loop, with a problem whose replays are looked up in a table."""
 
-from kschedx.api import work
+from kschedx.base import work
 from kschedx.fixes.edits.nodes import LabelNode, Uncordon
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search

@@ -10,7 +10,7 @@ from typing import Any, Final
 import pytest
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.snapshot.files.save import encode_snapshot
 from kschedx.snapshot.live.access import Access, ClusterOptions
 from kschedx.snapshot.live.read import read_cluster

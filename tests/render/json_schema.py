@@ -17,8 +17,8 @@ from fractions import Fraction
 from functools import cache
 from typing import Any, Final, Literal, Union, get_args, get_origin, get_type_hints
 
-from kschedx.api.published import SHORTENED, published
-from kschedx.api.record import Record
+from kschedx.base.published import SHORTENED, published
+from kschedx.base.record import Record
 from kschedx.render.json import API_VERSION, MAX_NODE_NAMES, code, count_key, members
 
 Schema = dict[str, Any]

@@ -18,11 +18,11 @@ import pytest
 
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.cli.main import run
-from kschedx.cluster.rows import Label, Row
 from kschedx.render.html.card import render_rows
 from kschedx.render.html.lanes import Period, PeriodCollector, _natural_sort_key, lanes
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.render.html.report import render_html
+from kschedx.rows.row import Label, Row
 from tests.builders import node, pod, setup, snapshot
 from tests.simulate import clusters
 

@@ -12,9 +12,9 @@ import pytest
 
 from kschedx.answers.verify import verify
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.published import Facts, Hidden, NodeNames, published
-from kschedx.api.record import Record
 from kschedx.api.release import Release
+from kschedx.base.published import Facts, Hidden, NodeNames, published
+from kschedx.base.record import Record
 from kschedx.render.json import document, render_json
 from tests.builders import node, pod, setup, snapshot
 from tests.render.json_schema import json_schema

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from kschedx.answers.targets import find_named
-from kschedx.api.errors import KschedxError
-from kschedx.api.record import replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
 from kschedx.cluster.revisions import FieldChange
 from kschedx.cluster.units import Unit
 from kschedx.snapshot.kinds import find_kind

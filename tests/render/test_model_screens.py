@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.cluster.rows import Label
+from kschedx.rows.row import Label
 from tests.conftest import GOLDENS
 from tests.form import form_faults, too_wide
 from tests.questions import KUEUE, REPORTS, ask

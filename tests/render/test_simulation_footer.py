@@ -5,7 +5,7 @@ from functools import cache
 import pytest
 
 from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
 from kschedx.scenarios.rollout.report import RolloutOutcome, Search

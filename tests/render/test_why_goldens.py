@@ -13,7 +13,7 @@ import pytest
 
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.fixes.shell import pasted_lines
 from kschedx.render.json import render_json
 from kschedx.render.text.fixes import render_fix

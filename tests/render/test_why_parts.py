@@ -6,9 +6,9 @@ import pytest
 
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.meta import Object, ObjectMeta
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.workloads.statefulset import StatefulSet, StatefulSetSpec
+from kschedx.base.record import replace
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
 from tests.builders import budget, node, pod, snapshot

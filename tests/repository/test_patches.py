@@ -8,7 +8,7 @@ import yaml
 
 from kschedx.snapshot.files.yaml_values import documents
 from kschedx.snapshot.repository.plain_values import with_operations
-from tests.gate.sets import node
+from tests.check.sets import node
 from tests.repository.trees import (
     CLUSTER,
     TEMPLATE,

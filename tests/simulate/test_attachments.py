@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.answers.upgrade_list import simulate_all
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.report import RolloutOutcome

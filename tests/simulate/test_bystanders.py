@@ -7,8 +7,8 @@ import pytest
 
 from benchmarks.clusters import platform
 from benchmarks.clusters.objects import write_list
-from kschedx.api.overlay import MAX_COPIED
 from kschedx.api.quantity import CPU, amount
+from kschedx.base.overlay import MAX_COPIED
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.resources import LowerRequest
 from kschedx.fixes.outcomes import Outcomes

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import event, given
 from hypothesis import strategies as st
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import Owner
 from kschedx.scenarios.rollout.description import displaced_pods
 from kschedx.simulate.experiment import CertainCompletion

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.base.record import replace
 from kschedx.simulate import simulation
 from kschedx.simulate.controllers import daemonset
 from kschedx.simulate.rollout import SimulatedRollout

@@ -1,8 +1,8 @@
 """A revision that never becomes Ready, and the pods of other workloads."""
 
-from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.record import replace
 from kschedx.scenarios.rollout.change import with_image
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import cluster, daemon_set, node, pod, rolled, stateful_set, workload

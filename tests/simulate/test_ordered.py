@@ -11,7 +11,7 @@ import pytest
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.answers.upgrade_list import simulate_all
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.ecosystem.pod_replacement import GUARDS_ANNOTATION, REPLACEMENTS, Guard
 from kschedx.simulate.controllers.ordered import creates_allowed

@@ -3,7 +3,7 @@
 from typing import Any
 
 from kschedx.answers.upgrade import simulate_upgrade
-from kschedx.api import work
+from kschedx.base import work
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.scenarios.rollout.report import RolloutOutcome
@@ -68,7 +68,7 @@ def test_the_search_ends_at_its_limit_and_reports_it() -> None:
 
 
 def test_a_large_rollout_is_no_deadlock_before_the_best_order_was_tried(monkeypatch) -> None:
-    monkeypatch.setattr("kschedx.api.work.MAX_EXTRA_WORK", 0)
+    monkeypatch.setattr("kschedx.base.work.MAX_EXTRA_WORK", 0)
     never: dict[str, Any] = {"priority": 1000, "preemptionPolicy": "Never"}
 
     report = _report(cluster(*TWO, stateful_set("web", "3", "n1", "n2", **never), HUNGRY))

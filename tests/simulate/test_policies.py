@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.scenarios.rollout.change import with_replicas, with_requests

@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.release import Release
+from kschedx.base.record import replace
 from kschedx.cluster.quotas import next_quota_refusals
 from kschedx.scenarios.rollout.change import with_requests
 from kschedx.scenarios.rollout.description import describe

@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.record import replace
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.kinds import controller_of

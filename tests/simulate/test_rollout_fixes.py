@@ -4,8 +4,8 @@ import pytest
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.base.record import replace
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.cluster.views import ClusterView

@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet, StatefulSetOrdinals
+from kschedx.base.record import replace
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.scenarios.rollout.change import with_replicas
 from kschedx.simulate.rollout import SimulatedRollout

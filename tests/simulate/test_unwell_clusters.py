@@ -9,7 +9,7 @@ from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.upgrade_list import simulate_all
 from kschedx.answers.upgrade_target import RequestedChange, simulate_change
 from kschedx.api.karpenter import READY_CONDITIONS
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.upgrade import RolloutReport
 from kschedx.scenarios.drain.kubectl import DrainOptions

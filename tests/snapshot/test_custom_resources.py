@@ -2,8 +2,8 @@
 
 import json
 
-from kschedx.api.record import replace
 from kschedx.api.volcano import Queue
+from kschedx.base.record import replace
 from kschedx.snapshot.custom_resources import TYPES
 from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.save import encode_snapshot, trim_snapshot

@@ -1,7 +1,6 @@
 import pytest
 
 from kschedx.api.core import Service
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
@@ -10,6 +9,7 @@ from kschedx.api.volcano import PodGroup, Queue, VolcanoJob
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot import kinds
 from kschedx.snapshot.custom_resources import TYPES
 

@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from tests.gate.sets import node
+from tests.check.sets import node
 
 _CLUSTER = ("-f", "cluster", "--complete", "--k8s-version", "1.35.4")
 

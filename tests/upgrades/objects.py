@@ -3,7 +3,7 @@
 import json
 
 from kschedx.snapshot.admission.merge import fields_of
-from tests.gate.sets import document, running, workload
+from tests.check.sets import document, running, workload
 
 HELM = {"annotations": {"meta.helm.sh/release-name": "shop"}}
 FLUX = {"labels": {"kustomize.toolkit.fluxcd.io/name": "shop"}}

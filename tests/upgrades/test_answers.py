@@ -6,7 +6,7 @@ from unittest import mock
 
 import pytest
 
-from tests.gate.sets import budget, document, existing_set, running, workload
+from tests.check.sets import budget, document, existing_set, running, workload
 from tests.screens import Screen
 from tests.upgrades.objects import HELM, db, job, stored
 

@@ -9,7 +9,7 @@ import pytest
 from kschedx.cli.main import run
 from kschedx.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.snapshot.admission.merge import fields_of
-from tests.gate.sets import document, running, workload
+from tests.check.sets import document, running, workload
 from tests.upgrades import objects
 from tests.upgrades.objects import FLUX, HELM, argo_cd, value
 

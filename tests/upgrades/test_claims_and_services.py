@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.gate.sets import document, workload
+from tests.check.sets import document, workload
 from tests.judges.live.record_updates import VIEWS, verdicts
 from tests.upgrades.objects import HELM, db, managed
 from tests.upgrades.test_refusals import REFUSED, claims, rolling

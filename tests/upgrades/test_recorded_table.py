@@ -9,7 +9,7 @@ import pytest
 
 from kschedx.api.release import NEWEST, OLDEST
 from kschedx.snapshot.admission.update_rules import served_kinds, update_rules
-from tests.gate.sets import document, manifests, workload
+from tests.check.sets import document, manifests, workload
 from tests.judges.updates.compare import output_of, verdicts
 from tests.upgrades.objects import db
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.gate.sets import budget, document, workload
+from tests.check.sets import budget, document, workload
 from tests.upgrades.objects import FLUX, HELM, OPTIONS, argo_cd, db, job, managed, stored
 
 REFUSED = ["immutable-field"]

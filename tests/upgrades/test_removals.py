@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.gate.sets import budget, document, workload
+from tests.check.sets import budget, document, workload
 from tests.upgrades.objects import FLUX, HELM, OPTIONS, argo_cd, db, managed, stored, value
 
 PINNED = db(nodeSelector={"pool": "gone"})

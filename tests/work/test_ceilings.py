@@ -7,8 +7,8 @@ from unittest import mock
 
 import pytest
 
-from kschedx.api.spread import map_sequentially
-from kschedx.api.work import work_done
+from kschedx.base.parallel import map_sequentially
+from kschedx.base.work import work_done
 from tests.questions import QUESTIONS, ask, shared_reading
 from tests.work.large_clusters import LARGE_QUESTIONS, arguments_of
 

@@ -7,8 +7,8 @@ from unittest import mock
 
 import pytest
 
-from kschedx.api import work
-from kschedx.api.work import Allowance, SearchKind, WorkLimit, charge, stop_if_out_of_work
+from kschedx.base import work
+from kschedx.base.work import Allowance, SearchKind, WorkLimit, charge, stop_if_out_of_work
 from kschedx.schedulers.kube.decision_cache import DecisionCache
 from tests.questions import ask
 from tests.render.schemas import checked

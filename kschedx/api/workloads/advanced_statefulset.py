@@ -9,7 +9,6 @@ from typing import ClassVar, Self
 
 from kschedx.api.meta import IntOrString, Struct
 from kschedx.api.numbers import Int32
-from kschedx.api.record import replace
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.cloneset import UpdateOrder
 from kschedx.api.workloads.kruise import IN_PLACE, IN_PLACE_IF_POSSIBLE, IN_PLACE_ONLY, Lifecycle
@@ -20,6 +19,7 @@ from kschedx.api.workloads.statefulset import (
     StatefulSetUpdateStrategy,
 )
 from kschedx.api.workloads.strategy import ON_DELETE, ROLLING_UPDATE
+from kschedx.base.record import replace
 
 
 class UnorderedUpdate(Struct, frozen=True):

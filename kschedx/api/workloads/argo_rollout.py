@@ -9,11 +9,9 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import ClassVar, Final, Self
 
 from kschedx.api.json_patch import Operation
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import IntOrString, LabelSelector, ObjectMeta, OwnerReference, Struct
 from kschedx.api.numbers import Int32, parse_integer, scaled_value
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import field, replace
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.strategy import RolloutLimits, StrategyChange, int_or_percent
 from kschedx.api.workloads.workload import (
@@ -23,6 +21,8 @@ from kschedx.api.workloads.workload import (
     Workload,
     WorkloadCondition,
 )
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import field, replace
 
 SCALE_DOWN_DEADLINE: Final = "scale-down-deadline"
 """The annotation with the time at which a Rollout's old ReplicaSet is scaled down."""

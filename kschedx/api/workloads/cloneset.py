@@ -12,7 +12,6 @@ import msgspec
 from kschedx.api.meta import IntOrString, LabelSelector, Struct
 from kschedx.api.numbers import Int32, scaled_value
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.kruise import (
@@ -24,6 +23,7 @@ from kschedx.api.workloads.kruise import (
 )
 from kschedx.api.workloads.strategy import ON_DELETE, RolloutLimits, int_or_percent
 from kschedx.api.workloads.workload import REVISION_LABEL, Rollable, Scalable, WorkloadCondition
+from kschedx.base.record import replace
 
 _MAX_UNAVAILABLE: Final = "20%"
 

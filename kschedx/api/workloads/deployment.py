@@ -7,7 +7,6 @@ from kschedx.api.meta import IntOrString, LabelSelector, Struct
 from kschedx.api.numbers import Int32, Int64, scaled_value
 from kschedx.api.pod import PodTemplate
 from kschedx.api.validation import InvalidField
-from kschedx.api.words import format_count
 from kschedx.api.workloads.strategy import (
     RECREATE,
     ROLLING_UPDATE,
@@ -21,6 +20,7 @@ from kschedx.api.workloads.workload import (
     Scalable,
     WorkloadCondition,
 )
+from kschedx.base.words import format_count
 
 
 class RollingUpdateDeployment(Struct, frozen=True):

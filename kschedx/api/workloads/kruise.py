@@ -12,8 +12,8 @@ from typing import Final
 
 from kschedx.api.meta import Struct
 from kschedx.api.pod import PodSpec, PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.validation import InvalidField, Remedy
+from kschedx.base.record import replace
 
 RECREATE: Final = "ReCreate"
 IN_PLACE_IF_POSSIBLE: Final = "InPlaceIfPossible"

@@ -12,12 +12,12 @@ import msgspec
 from kschedx.api.meta import IntOrString, LabelSelector, Struct
 from kschedx.api.numbers import Int32, parse_integer, scaled_value
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField
-from kschedx.api.words import format_count
 from kschedx.api.workloads.strategy import RolloutLimits
 from kschedx.api.workloads.workload import Rollable, Scalable, WorkloadCondition
+from kschedx.base.record import replace
+from kschedx.base.words import format_count
 
 _PREFIX: Final = "leaderworkerset.sigs.k8s.io/"
 NAME_LABEL: Final = f"{_PREFIX}name"

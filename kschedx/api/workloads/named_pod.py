@@ -4,7 +4,7 @@ from typing import Self
 
 from kschedx.api.meta import OwnerReference, StringMap, Struct
 from kschedx.api.pod import Container, PodSpec, PodTemplate
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 
 
 def copies_of_resources(spec: PodSpec, container: Container) -> tuple[str, ...]:

@@ -9,9 +9,9 @@ from typing import ClassVar, Self
 from kschedx.api.change import carry_over
 from kschedx.api.meta import LabelSelector, OwnerReference, kind_name
 from kschedx.api.pod import PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.workloads.named_pod import NamedPod
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.record import replace
 
 
 class NamedPods(Rollable, frozen=True, kw_only=True):

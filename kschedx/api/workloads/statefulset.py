@@ -6,7 +6,6 @@ from typing import ClassVar, Final, Self
 from kschedx.api.meta import IntOrString, LabelSelector, Object, Struct
 from kschedx.api.numbers import Int32, Int64, scaled_value
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolumeClaimTemplate
 from kschedx.api.validation import InvalidField, Remedy
@@ -18,6 +17,7 @@ from kschedx.api.workloads.workload import (
     Scalable,
     WorkloadCondition,
 )
+from kschedx.base.record import replace
 
 RECREATE_GATE: Final = "StatefulSetRecreateStrategy"
 

@@ -10,8 +10,8 @@ from typing import Final, Self
 from kschedx.api.json_patch import Operation
 from kschedx.api.meta import IntOrString
 from kschedx.api.numbers import parse_integer
-from kschedx.api.record import Record
 from kschedx.api.validation import InvalidField, Remedy
+from kschedx.base.record import Record
 
 ROLLING_UPDATE: Final = "RollingUpdate"
 ON_DELETE: Final = "OnDelete"

@@ -14,7 +14,6 @@ from typing import Any, ClassVar, Final, NamedTuple, Self, TypeVar
 from kschedx.api.meta import Condition, LabelSelector, Object, OwnerReference, Struct
 from kschedx.api.numbers import Int64
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import SelectorError, parse
 from kschedx.api.storage import PersistentVolumeClaimTemplate
@@ -22,6 +21,7 @@ from kschedx.api.validation import InvalidField
 from kschedx.api.workloads.kruise import IN_PLACE_ONLY, validate_in_place_only
 from kschedx.api.workloads.named_pod import NamedPod
 from kschedx.api.workloads.strategy import RolloutLimits, StrategyChange
+from kschedx.base.record import replace
 
 T = TypeVar("T")
 REVISION_LABEL: Final = "controller-revision-hash"

@@ -4,9 +4,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from typing import Final
 
-from kschedx.api.overlay import changed_keys
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property, replace
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler
 from kschedx.autoscalers.cluster_autoscaler.empty_groups import why_unusable
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup, node_groups
@@ -23,6 +21,8 @@ from kschedx.autoscalers.cluster_autoscaler.pods import (
 from kschedx.autoscalers.cluster_autoscaler.templates import Template, selected_keys, templates_of
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import OTHERS, ExpectedNode, GroupAnswer, Obstacle, ScaleUp
+from kschedx.base.overlay import changed_keys
+from kschedx.base.record import cached_property, replace
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.needs import RETRY_SECONDS
 from kschedx.cluster.node_view import NodeView

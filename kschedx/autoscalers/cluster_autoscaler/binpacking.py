@@ -9,10 +9,10 @@ from collections.abc import Iterable
 from fractions import Fraction
 
 from kschedx.api.quantity import CPU, MEMORY, amount
-from kschedx.api.record import Record
 from kschedx.autoscalers.cluster_autoscaler.packing import Packing
 from kschedx.autoscalers.cluster_autoscaler.pods import EqualPods
 from kschedx.autoscalers.cluster_autoscaler.templates import Template
+from kschedx.base.record import Record
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.pod_view import PodView
 

@@ -2,13 +2,13 @@
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.event import Event
 from kschedx.api.node import NO_SCHEDULE, Taint
 from kschedx.api.pod import Pod
 from kschedx.api.selectors import IN, NodeSelectorRequirement
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup
 from kschedx.autoscalers.reasons import Reason, Why
+from kschedx.base.caching import cached_for_last
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.placement import is_zone_label, untolerated_taints
 from kschedx.ecosystem.event_phrases import TAINT_IN_EVENT

@@ -11,9 +11,9 @@ from typing import Final
 
 from kschedx.api.cluster_autoscaler import BackoffInfo, NodeGroupStatus
 from kschedx.api.optional import RESOURCE_SLICE
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import Obstacle, obstacle_in
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.needs import GIVE_UP_SECONDS
 from kschedx.cluster.node_view import NodeView

@@ -12,13 +12,13 @@ from functools import cache
 from typing import Final, TypeVar
 
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import Record, cached_property
-from kschedx.api.work import extra_work_limit
 from kschedx.autoscalers.cluster_autoscaler.binpacking import Option, estimate
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup
 from kschedx.autoscalers.cluster_autoscaler.packing import Packing
 from kschedx.autoscalers.cluster_autoscaler.pods import EqualPods
 from kschedx.autoscalers.cluster_autoscaler.templates import Template
+from kschedx.base.record import Record, cached_property
+from kschedx.base.work import extra_work_limit
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Scheduler
 

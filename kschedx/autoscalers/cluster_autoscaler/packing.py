@@ -12,9 +12,9 @@ from typing import Self
 
 from kschedx.api.meta import Object
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.work import Units, charge
 from kschedx.autoscalers.cluster_autoscaler.pods import EqualPods
 from kschedx.autoscalers.cluster_autoscaler.templates import Template
+from kschedx.base.work import Units, charge
 from kschedx.cluster.new_nodes import drivers_objects
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

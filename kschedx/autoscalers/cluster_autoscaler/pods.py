@@ -9,9 +9,9 @@ from collections.abc import Iterable
 
 from kschedx.api.cluster_autoscaler import SCALE_UP_DELAY
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import IGNORES_DAEMON_PODS
+from kschedx.base.record import Record
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

@@ -14,10 +14,10 @@ from kschedx.api.cluster_autoscaler import DAEMON_POD
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.autoscalers.cluster_autoscaler.groups import NodeGroup
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.daemon_pods import DaemonNodes, first_pods
 from kschedx.cluster.new_nodes import clone_node, lasting_taints, per_node_labels
 from kschedx.cluster.node_view import NodeView

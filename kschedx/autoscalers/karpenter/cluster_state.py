@@ -8,14 +8,14 @@ from collections.abc import Set as AbstractSet
 from operator import attrgetter
 from typing import Any, Generic, TypeVar
 
-from kschedx.api.caching import LazyDict
 from kschedx.api.karpenter import NodeClaim
 from kschedx.api.node import Node
-from kschedx.api.overlay import Grouping, KeyOrder, changed_keys, updated
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field, replace
-from kschedx.api.work import Units, charge
 from kschedx.autoscalers.karpenter.state import StateNode
+from kschedx.base.caching import LazyDict
+from kschedx.base.overlay import Grouping, KeyOrder, changed_keys, updated
+from kschedx.base.record import Record, field, replace
+from kschedx.base.work import Units, charge
 from kschedx.ecosystem.karpenter import INITIALIZED, INSTANCE_TYPE, NODE_POOL
 from kschedx.snapshot.snapshot import Snapshot
 

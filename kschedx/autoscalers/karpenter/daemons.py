@@ -7,12 +7,9 @@ buildDaemonOverheadGroups.
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import ObjectMeta
-from kschedx.api.overlay import Overlay
 from kschedx.api.pod import Affinity, NodeAffinity, Pod
-from kschedx.api.record import cached_property, replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import is_met
@@ -26,6 +23,9 @@ from kschedx.autoscalers.karpenter.requirements import Requirements, of_pod
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.topology import untolerated_taints
+from kschedx.base.caching import cached_for_last
+from kschedx.base.overlay import Overlay
+from kschedx.base.record import cached_property, replace
 from kschedx.cluster.ownership import workload_kind
 from kschedx.ecosystem.karpenter import well_known
 from kschedx.snapshot.admission.defaults import default_requests_to_limits

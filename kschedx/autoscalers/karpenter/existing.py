@@ -7,12 +7,9 @@ from collections.abc import Collection, Hashable, Iterable, Mapping
 from functools import reduce
 from itertools import chain
 
-from kschedx.api.caching import LazyDict
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
-from kschedx.api.record import Record, cached_property
-from kschedx.api.work import Units, charge
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.cluster_state import StateNodes
 from kschedx.autoscalers.karpenter.compatibility import is_met
@@ -33,6 +30,9 @@ from kschedx.autoscalers.karpenter.volumes import (
     claims_by_driver,
     merge_claims,
 )
+from kschedx.base.caching import LazyDict
+from kschedx.base.record import Record, cached_property
+from kschedx.base.work import Units, charge
 from kschedx.ecosystem.karpenter import INSTANCE_TYPE, NODE_POOL
 from kschedx.snapshot.snapshot import Snapshot
 

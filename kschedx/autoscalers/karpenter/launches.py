@@ -20,11 +20,11 @@ from kschedx.api.karpenter import (
 )
 from kschedx.api.meta import Condition
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property
 from kschedx.api.selectors import NOT_IN
 from kschedx.autoscalers.karpenter.planned import template_requirements
 from kschedx.autoscalers.karpenter.requirements import anything
 from kschedx.autoscalers.reasons import Reason, Why
+from kschedx.base.record import Record, cached_property
 from kschedx.cluster.clock import Calendar, age_of
 from kschedx.cluster.events import Reported, events_of, latest_event
 from kschedx.cluster.needs import GIVE_UP_SECONDS

@@ -12,7 +12,6 @@ from typing import Final, Self
 from kschedx.api import karpenter as api
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import MEMORY
-from kschedx.api.record import Record
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import are_compatible, is_met
 from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
@@ -27,6 +26,7 @@ from kschedx.autoscalers.karpenter.requirements import (
     of_selector,
 )
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.base.record import Record
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter import (
     CAPACITY_TYPE,

@@ -7,9 +7,7 @@ from typing import Final
 from kschedx.api.karpenter import FlexibleRequirement, NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY
-from kschedx.api.record import Record, replace
 from kschedx.api.selectors import IN, LESS_THAN
-from kschedx.api.work import extra_work_limit, stop_if_out_of_work
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import are_compatible
 from kschedx.autoscalers.karpenter.machines import ParsedInstanceType, sort_by_price
@@ -21,6 +19,8 @@ from kschedx.autoscalers.karpenter.requirements import AT_MOST, Requirements, re
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.autoscalers.karpenter.unknown_labels import unknown_labels
 from kschedx.autoscalers.shortfalls import MoreValues, NodePoolShortfall
+from kschedx.base.record import Record, replace
+from kschedx.base.work import extra_work_limit, stop_if_out_of_work
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter import (
     ADJUSTABLE_LABELS,

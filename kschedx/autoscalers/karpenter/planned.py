@@ -10,12 +10,10 @@ each type has.
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 
-from kschedx.api.caching import cached_for_recent
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.node import Node, NodeSpec, NodeStatus
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.compatibility import mismatch
 from kschedx.autoscalers.karpenter.machines import (
@@ -50,6 +48,8 @@ from kschedx.autoscalers.karpenter.upstream_messages import (
     RESERVED_BY_ANOTHER,
 )
 from kschedx.autoscalers.karpenter.volumes import ClaimsByDriver, merge_claims
+from kschedx.base.caching import cached_for_recent
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.ecosystem.karpenter import (
     ALIASES,
     AZURE_DISK_ZONE,

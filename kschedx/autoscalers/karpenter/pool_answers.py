@@ -6,7 +6,6 @@ from typing import Final
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import EPHEMERAL_STORAGE
-from kschedx.api.record import Record, replace
 from kschedx.api.selectors import DOES_NOT_EXIST
 from kschedx.autoscalers.catalogue import Catalogue, node_class_of
 from kschedx.autoscalers.karpenter import upstream_messages as messages
@@ -31,6 +30,7 @@ from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.unknown_labels import unknown_labels
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import GroupAnswer, Obstacle, OwnPool, obstacle_in
+from kschedx.base.record import Record, replace
 from kschedx.ecosystem.karpenter import PROVIDERS, ZONE
 from kschedx.snapshot.instance_types import UNKNOWN_RESOURCES
 from kschedx.snapshot.snapshot import Snapshot

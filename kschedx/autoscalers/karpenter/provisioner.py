@@ -13,13 +13,10 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import count
 from typing import Final
 
-from kschedx.api.caching import cached_for_last, cached_for_recent
 from kschedx.api.core import Namespace
 from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import Record, field, replace
-from kschedx.api.work import Units, charge
 from kschedx.autoscalers.karpenter import candidates, room
 from kschedx.autoscalers.karpenter import upstream_messages as messages
 from kschedx.autoscalers.karpenter.cluster_state import ClusterState, StateNodes
@@ -53,6 +50,9 @@ from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.templates import Templates
 from kschedx.autoscalers.karpenter.topology import Censuses, Topology
 from kschedx.autoscalers.karpenter.volumes import claims_by_driver, topology_alternatives
+from kschedx.base.caching import cached_for_last, cached_for_recent
+from kschedx.base.record import Record, field, replace
+from kschedx.base.work import Units, charge
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter import HOSTNAME, NODE_POOL
 from kschedx.snapshot.snapshot import Snapshot

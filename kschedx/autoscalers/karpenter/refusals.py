@@ -8,9 +8,9 @@ from collections.abc import Mapping, Sequence
 
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, field
 from kschedx.autoscalers.karpenter.requirements import KarpenterRequirement, Requirements
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.base.record import Record, field
 
 
 class NodePoolRefusal(Record):

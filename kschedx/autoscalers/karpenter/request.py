@@ -10,9 +10,9 @@ from typing import Final
 
 from kschedx.api.node import PREFER_NO_SCHEDULE
 from kschedx.api.pod import Affinity, Pod, PodAffinity, Toleration
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.autoscalers.karpenter.requirements import Requirements, of_pod
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.base.record import Record, cached_property, replace
 
 
 class PodToProvision(Record, dict=True):

@@ -12,7 +12,6 @@ from typing import Final
 from kschedx.api.karpenter import FlexibleRequirement
 from kschedx.api.numbers import MAX_INT64, parse_integer
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
 from kschedx.api.selectors import (
     DOES_NOT_EXIST,
     EXISTS,
@@ -22,6 +21,7 @@ from kschedx.api.selectors import (
     NOT_IN,
     NodeSelectorRequirement,
 )
+from kschedx.base.record import Record, replace
 from kschedx.ecosystem.karpenter import ALIASES, AZURE_DISK_ZONE, AZURE_NO_ZONE
 
 _AT_LEAST: Final = "Gte"

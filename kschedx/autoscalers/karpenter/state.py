@@ -11,7 +11,6 @@ from kschedx.api.meta import StringMap
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, Node, Taint
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
-from kschedx.api.record import cached_property
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.requirements import (
     Requirements,
@@ -20,6 +19,7 @@ from kschedx.autoscalers.karpenter.requirements import (
     of_labels,
 )
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
+from kschedx.base.record import cached_property
 from kschedx.cluster.accounting import thousandths
 from kschedx.ecosystem.karpenter import HOSTNAME, INITIALIZED, REGISTERED
 

@@ -20,9 +20,7 @@ from kschedx.api.core import Namespace
 from kschedx.api.karpenter import NodePool
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.api.node import Node, Taint
-from kschedx.api.overlay import changed_keys
 from kschedx.api.pod import Pod, PodAffinityTerm, Toleration, TopologySpreadConstraint
-from kschedx.api.record import Record
 from kschedx.api.selectors import EVERYTHING, IN, NOTHING, Selector, SelectorError, parse
 from kschedx.autoscalers.karpenter.cluster_state import StateNodes
 from kschedx.autoscalers.karpenter.compatibility import is_met
@@ -39,6 +37,8 @@ from kschedx.autoscalers.karpenter.requirements import (
 )
 from kschedx.autoscalers.karpenter.state import StateNode
 from kschedx.autoscalers.karpenter.upstream_messages import AFFINITY, ANTI_AFFINITY, SPREAD
+from kschedx.base.overlay import changed_keys
+from kschedx.base.record import Record
 from kschedx.cluster.placement import tolerated
 from kschedx.ecosystem.karpenter import HOSTNAME
 

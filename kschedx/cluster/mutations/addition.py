@@ -7,8 +7,8 @@ from typing import Final
 from kschedx.api.meta import Struct
 from kschedx.api.pod import Container, Pod, ResourceRequirements
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import replace
-from kschedx.api.words import few_names
+from kschedx.base.record import replace
+from kschedx.base.words import few_names
 from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.template_differences import placement_rules
 from kschedx.snapshot.snapshot import decode_annotation

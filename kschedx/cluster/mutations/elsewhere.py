@@ -9,9 +9,9 @@ from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import nano
-from kschedx.api.record import Record, replace
 from kschedx.api.webhooks import Webhook
-from kschedx.api.words import noun_and_names
+from kschedx.base.record import Record, replace
+from kschedx.base.words import noun_and_names
 from kschedx.cluster.mutations.example import Example
 from kschedx.cluster.mutations.mutation import ChangedAmount, Mutation
 from kschedx.ecosystem.injectors import INJECTOR_OF, INJECTORS, REQUESTS

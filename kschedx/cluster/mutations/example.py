@@ -9,7 +9,6 @@ from typing import Final, Self
 
 from kschedx.api.node import TAINT_PREFIX
 from kschedx.api.pod import Container, Pod, PodTemplate, Toleration
-from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.vertical_autoscaler import VpaUpdates
@@ -17,6 +16,7 @@ from kschedx.api.workloads.job import NEXT_RUN, CronJob
 from kschedx.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY
 from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.api.workloads.workload import REVISION_LABEL, Rollable, Templated, Workload
+from kschedx.base.record import Record, replace
 from kschedx.cluster.mutations.mutation import (
     NODE_TERMS,
     POD_RULES,

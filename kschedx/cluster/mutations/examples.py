@@ -6,16 +6,16 @@ from functools import cache
 from itertools import islice
 from typing import Any, Final
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.core import Namespace
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod
-from kschedx.api.record import cached_property, replace
 from kschedx.api.selectors import may_match
 from kschedx.api.vertical_autoscaler import VPA_UPDATES
 from kschedx.api.webhooks import MutatingAdmissionPolicy, MutatingWebhookConfiguration, Webhook
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.caching import cached_for_last
+from kschedx.base.record import cached_property, replace
 from kschedx.cluster.mutations.elsewhere import Effect, outline, with_lowest_requests
 from kschedx.cluster.mutations.example import Example, stored_workload, workload_of
 from kschedx.cluster.mutations.mutation import POD_RULES, Mutation, containers_of

@@ -7,7 +7,7 @@ from kschedx.api.core import Namespace
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Container, Pod, PodSpec, PodTemplate, ResourceRequirements
 from kschedx.api.quantity import is_quantity, nano
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.mutations.addition import AdditionSource, additions_of
 from kschedx.cluster.mutations.example import Example
 from kschedx.cluster.mutations.examples import Examples, examples_in

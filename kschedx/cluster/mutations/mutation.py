@@ -16,8 +16,8 @@ from kschedx.api.pod import (
 )
 from kschedx.api.pod_fields import Trait, fields_with
 from kschedx.api.quantity import Quantity, nano
-from kschedx.api.record import Record, field, replace
 from kschedx.api.selectors import NodeSelector, NodeSelectorTerm
+from kschedx.base.record import Record, field, replace
 from kschedx.ecosystem.injectors import INJECTOR_OF, LIMITS, REQUESTS
 from kschedx.ecosystem.schedulers import DEFAULT_NAME
 

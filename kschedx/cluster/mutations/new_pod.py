@@ -13,11 +13,11 @@ from kschedx.api.meta import Object, OwnerReference
 from kschedx.api.node import TAINT_PREFIX
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.pod_fields import RuleKind
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.vertical_autoscaler import VerticalPodAutoscaler
-from kschedx.api.words import few_names, join_names
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, join_names
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.mutations.addition import ADDITIONS, Addition, AdditionSource, additions_of
 from kschedx.cluster.mutations.example import Example, template_made_from, workload_of

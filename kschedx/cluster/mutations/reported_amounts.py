@@ -3,10 +3,10 @@
 from collections.abc import Mapping
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import CPU, MEMORY, amount, exact, is_quantity
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cluster.accounting import Accounting, in_units, pod_limits, pod_requests
 from kschedx.cluster.events import latest_event
 from kschedx.cluster.mutations.mutation import with_amount

@@ -10,7 +10,6 @@ from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import Final
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.pod import Container, Pod
 from kschedx.api.policy import LimitRangeItem
 from kschedx.api.quantity import CPU, MEMORY, amount, exact
@@ -22,6 +21,7 @@ from kschedx.api.vertical_autoscaler import (
     VpaUpdates,
 )
 from kschedx.api.webhooks import MutatingWebhookConfiguration
+from kschedx.base.caching import cached_for_last
 from kschedx.cluster.mutations.addition import Addition, AdditionSource
 from kschedx.cluster.mutations.example import workload_of
 from kschedx.cluster.mutations.examples import examples_in

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.ecosystem.compared_operators import COMPARED, Additions
 from kschedx.ecosystem.operator_pods import POD_RULES, PodRules
 from kschedx.ecosystem.operators import Scalar

@@ -9,9 +9,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from math import prod
 from typing import Any, Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import CPU, HUGEPAGES, MEMORY, amount, is_quantity, nano
 from kschedx.api.validation import InvalidField, Remedy
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cluster.operated.places import Place, ResourceField
 from kschedx.ecosystem.operators import (
     DEVICE_CLASS_RESOURCES,

@@ -11,7 +11,7 @@ from typing import Any, Final, Self
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import PodSpec, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.operated.additions import PREFERRED, patched, with_additions
 from kschedx.cluster.operated.places import Place, ResourceField, places_in, places_of
 from kschedx.cluster.operated.pod_requests import device_of, stated_resources

@@ -8,7 +8,7 @@ from collections import deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.operated.places import Place, places_in, places_of
 from kschedx.cluster.operated.pod_requests import default_machine_requests, stated_resources
 from kschedx.cluster.operated.pod_sets import (

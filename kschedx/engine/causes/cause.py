@@ -7,8 +7,8 @@ import enum
 from collections.abc import Hashable, Sequence
 from typing import Any, ClassVar, Final, Self
 
-from kschedx.api.published import Hidden
-from kschedx.api.record import Record
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
 
 
 class FilterResult(enum.IntEnum):

@@ -3,9 +3,9 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Self
 
-from kschedx.api.published import Hidden
 from kschedx.api.quantity import STORAGE, show_bytes, show_each
 from kschedx.api.selectors import NodeSelectorTerm, NodeTerm, show_node_term
+from kschedx.base.published import Hidden
 from kschedx.engine.causes.cause import AnyClaimCause, Cause
 
 

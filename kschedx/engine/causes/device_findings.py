@@ -7,12 +7,12 @@ train/old-0; 1 free; 2 needed".
 from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Taint
-from kschedx.api.published import published
 from kschedx.api.quantity import is_quantity, nano
-from kschedx.api.record import Record
-from kschedx.api.words import agree, format_count, join_names
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.published import published
+from kschedx.base.record import Record
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.engine.causes.cause import introduced
 
 _QUANTITY: Final = lazy_compile(r"""quantity\(\s*['"]([^'"]+)['"]\s*\)""")

@@ -4,7 +4,7 @@ The details in `NoDevices.requests` and `NoDevices.stopped_at` are optional. The
 if the caller asks for all the reasons why a node rejects the pod.
 """
 
-from kschedx.api.words import format_count, join_names
+from kschedx.base.words import format_count, join_names
 from kschedx.engine.causes.cause import AnyClaimCause, Cause, CompoundCause, introduced
 from kschedx.engine.causes.device_findings import RequestFindings, UnusablePool, best_alternatives
 from kschedx.engine.causes.room import NO_DEVICES_CODE

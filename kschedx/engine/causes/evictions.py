@@ -1,6 +1,6 @@
 """Causes that stop a batch scheduler from evicting a running pod for a pending PodGroup."""
 
-from kschedx.api.words import format_count
+from kschedx.base.words import format_count
 from kschedx.engine.causes.cause import Cause
 
 

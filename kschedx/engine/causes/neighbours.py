@@ -2,8 +2,8 @@
 
 from typing import Any
 
-from kschedx.api.published import Hidden
-from kschedx.api.words import format_count
+from kschedx.base.published import Hidden
+from kschedx.base.words import format_count
 from kschedx.engine.causes.cause import Cause, CompoundCause, FilterResult, introduced
 
 

@@ -1,6 +1,6 @@
 """Causes that keep a pod out of the scheduling queue."""
 
-from kschedx.api.words import agree
+from kschedx.base.words import agree
 from kschedx.engine.causes.cause import Cause
 
 

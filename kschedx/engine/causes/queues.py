@@ -1,8 +1,8 @@
 """Causes that keep a PodGroup pending in a batch scheduler: queue limits and group sizes."""
 
 from kschedx.api.quantity import show_each
-from kschedx.api.record import Record
-from kschedx.api.words import agree, format_count, join_names
+from kschedx.base.record import Record
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.engine.causes.cause import Cause, CompoundCause, FilterResult
 
 

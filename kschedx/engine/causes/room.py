@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.api.quantity import show_each
 from kschedx.api.storage import READ_WRITE_ONCE_POD
-from kschedx.api.words import format_count
+from kschedx.base.words import format_count
 from kschedx.cluster.host_ports import EVERY_ADDRESS
 from kschedx.engine.causes.cause import UNRESOLVABLE, UNSCHEDULABLE, Cause, FilterResult
 

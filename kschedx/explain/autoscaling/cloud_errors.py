@@ -3,7 +3,7 @@
 import re
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cluster.events import Reported
 
 _QUOTA_NAME: Final = lazy_compile(r"approved\s+([\w ]+?)\s+[Cc]ores\s+quota|Quota '(\w+)' exceeded")

@@ -1,8 +1,7 @@
 """The commands in a cloud account for advice that is not simulated, such as a higher quota."""
 
-from kschedx.api.record import replace
 from kschedx.autoscalers.scale_up import Obstacle
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import replace
 from kschedx.ecosystem.clouds import GLOBAL_QUOTA, cloud_command, cloud_of, plain_names
 from kschedx.ecosystem.karpenter import INSTANCE_TYPE
 from kschedx.explain.autoscaling.cloud_errors import needed_limit, quota_name
@@ -16,6 +15,7 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.node_groups import status_command
+from kschedx.rows.row import Label, Row
 
 
 def for_quota(step: ManualStep, scale_up: ScaleUpReport, evidence: Evidence) -> ManualStep:

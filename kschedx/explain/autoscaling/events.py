@@ -12,10 +12,10 @@ from kschedx.api.core import ConfigMap
 from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import join_names, noun_and_names
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import Obstacle, ScaleUp
+from kschedx.base.record import replace
+from kschedx.base.words import join_names, noun_and_names
 from kschedx.cluster.clock import age_of, format_age, format_duration
 from kschedx.cluster.events import (
     Reported,

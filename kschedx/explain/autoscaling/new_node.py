@@ -1,8 +1,8 @@
 """Why a node that does not exist yet would reject a pod, in a few words."""
 
 from kschedx.api.node import Taint
-from kschedx.api.record import replace
 from kschedx.autoscalers.reasons import Reason, Why
+from kschedx.base.record import replace
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.units import Unit
 from kschedx.engine.causes import claims, neighbours, placement, room

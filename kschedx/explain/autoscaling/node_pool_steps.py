@@ -4,12 +4,11 @@ from typing import Final
 
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.selectors import IN
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.base.record import replace
 from kschedx.cluster.managed_by import managed_by
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.clouds import AWS
 from kschedx.ecosystem.karpenter import FAMILY_LABELS, INSTANCE_TYPE, SIZE_LABELS, ZONE
 from kschedx.ecosystem.node_groups import KARPENTER
@@ -19,6 +18,7 @@ from kschedx.fixes import checks
 from kschedx.fixes.cloud_pools import cluster_names, lookup_rows
 from kschedx.fixes.diffs import Diff, diff_of, field_diff, source_row
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 _SUBNET: Final = "SUBNET_IN_ZONE"
 _CHOICE_OF_MACHINES: Final = (INSTANCE_TYPE, *FAMILY_LABELS, *SIZE_LABELS, ZONE)

@@ -5,9 +5,9 @@ Both autoscalers list one reason for each pool, and most reasons do not name the
 
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import replace
 from kschedx.autoscalers.scale_up import Obstacle, ScaleUp
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.cluster.events import Reported
 from kschedx.ecosystem.event_phrases import Meaning, phrases_in
 from kschedx.ecosystem.karpenter import ADJUSTABLE_LABELS

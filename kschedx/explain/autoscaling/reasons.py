@@ -3,8 +3,8 @@
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
-from kschedx.api.words import agree, format_count, join_names, noun_and_names
 from kschedx.autoscalers.reasons import Reason, Why
+from kschedx.base.words import agree, format_count, join_names, noun_and_names
 from kschedx.cluster.clock import format_age
 from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import EXPENDABLE_PRIORITY_CUTOFF

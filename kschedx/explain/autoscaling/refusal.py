@@ -1,8 +1,8 @@
 """The clause of a verdict on an autoscaler whose refusal is what keeps a pod Pending."""
 
-from kschedx.api.words import join_names
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.base.words import join_names
 from kschedx.cluster.names import domain_word
 from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import KARPENTER

@@ -3,11 +3,11 @@
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record, field, replace
-from kschedx.api.words import format_count, join_names
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import OTHERS, ExpectedNode, GroupAnswer, Obstacle, ScaleUp
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import format_count, join_names
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.events import Reported
 from kschedx.cluster.statements import Origin

@@ -3,11 +3,10 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.words import few_names, format_count, format_range, join_names
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import IGNORES_DAEMON_PODS, OTHERS, ExpectedNode, GroupAnswer
+from kschedx.base.words import few_names, format_count, format_range, join_names
 from kschedx.cluster.clock import format_age
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.node_groups import KARPENTER, zonal_name
 from kschedx.explain.autoscaling.cloud_errors import deciding_words
 from kschedx.explain.autoscaling.new_node import in_few_words
@@ -15,6 +14,7 @@ from kschedx.explain.autoscaling.refusal import is_outside_node_pools
 from kschedx.explain.autoscaling.report import ScaleUpEvent, ScaleUpReport
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import Stage
+from kschedx.rows.row import Label, Row
 
 _AFTER_FAILURE: Final = {
     Why.BACKOFF_FOR_QUOTA: "after a failed scale-up",

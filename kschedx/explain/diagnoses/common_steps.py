@@ -5,15 +5,14 @@ from functools import partial
 from typing import Final
 
 from kschedx.api.quantity import PODS
-from kschedx.api.record import replace
-from kschedx.api.words import agree, capitalized
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
+from kschedx.base.words import agree, capitalized
 from kschedx.cluster.events import latest_event
 from kschedx.cluster.names import object_name
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.rows import Label, Row
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.forecasts.preemption_rows import name_pods
 from kschedx.explain.forecasts.what_if import PreemptionVerdict
@@ -26,6 +25,7 @@ from kschedx.fixes.diffs import diff_of
 from kschedx.fixes.edits.edit import NODE_OWNER, Approach, Edit, Wording
 from kschedx.fixes.edits.manual import ManualStep, no_fix_step, reading_step
 from kschedx.fixes.recreation import recreate_command
+from kschedx.rows.row import Label, Row
 
 _OUT_OF_SERVICE: Final = "node.kubernetes.io/out-of-service"
 _NEEDS_NO_STEP: Final = (

@@ -8,9 +8,8 @@ from collections.abc import Iterable
 from itertools import islice
 from typing import ClassVar, Generic, Self, TypeVar
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.needs import Need
-from kschedx.cluster.rows import Row
 from kschedx.cluster.statements import Origin
 from kschedx.explain.autoscaling.refusal import refusal_clause
 from kschedx.explain.diagnoses.common_steps import last_resort_steps
@@ -22,6 +21,7 @@ from kschedx.explain.second_cause import Repair, repair_by, repair_of_claims, re
 from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.edit import Edit, Edits, PodEdit
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Row
 
 E = TypeVar("E")
 

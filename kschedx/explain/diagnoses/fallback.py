@@ -3,9 +3,8 @@
 from collections.abc import Iterator
 from typing import Final, Self
 
-from kschedx.api.words import agree
+from kschedx.base.words import agree
 from kschedx.cluster.events import events_of
-from kschedx.cluster.rows import Label, Row
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.state import clause_on
 from kschedx.explain.diagnoses.scheduler.decision import early_causes
@@ -14,6 +13,7 @@ from kschedx.explain.rejections.funnel import NodeGroup
 from kschedx.explain.rejections.funnel_rows import phrase
 from kschedx.explain.rejections.node_rows import excluded_rows, node_rows, rejection_rows
 from kschedx.explain.remark import Remark, remark
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.events import event_subjects
 
 

@@ -8,14 +8,13 @@ from kschedx.api.core import Namespace
 from kschedx.api.node import Taint
 from kschedx.api.pod_fields import RuleKind
 from kschedx.api.quantity import amount
-from kschedx.api.record import Record
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
+from kschedx.base.record import Record
 from kschedx.cluster.mutations.addition import added_rule_clause, additions_of
 from kschedx.cluster.node_kinds import is_openshift
 from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import controllers
 from kschedx.cluster.placement import tolerated
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.template_differences import (
     NODE_RULES,
     PlacementRule,
@@ -40,6 +39,7 @@ from kschedx.fixes import checks
 from kschedx.fixes.checks import Check
 from kschedx.fixes.commands import delete_command, join_commands, kubectl
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 
 class ForeignRule(Record):

@@ -6,8 +6,8 @@ from typing import Any
 from kschedx.api.json_patch import as_document
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import MEMORY, amount, exact
-from kschedx.api.record import replace
-from kschedx.api.words import capitalized
+from kschedx.base.record import replace
+from kschedx.base.words import capitalized
 from kschedx.cluster.operators import find_object, operator_of_pod
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.explain.evidence import Evidence

@@ -3,9 +3,9 @@
 from collections.abc import Callable, Iterable, Iterator
 from typing import Final
 
-from kschedx.api.deferred import Deferred
 from kschedx.api.optional import DEVICE_CLASS
-from kschedx.api.record import Record
+from kschedx.base.deferred import Deferred
+from kschedx.base.record import Record
 from kschedx.explain.diagnoses import fallback, waiting
 from kschedx.explain.diagnoses.capacity import at_maximum, full, large_request, not_offered
 from kschedx.explain.diagnoses.diagnosis import Diagnosis

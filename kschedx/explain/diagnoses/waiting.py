@@ -4,16 +4,14 @@ from collections.abc import Iterable, Iterator
 from typing import Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.words import agree, best_names, few_names, format_count
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.base.words import agree, best_names, few_names, format_count
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.needs import RETRY_SECONDS, Need
 from kschedx.cluster.ownership import rollable_owner
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.readiness import is_dead
-from kschedx.cluster.rows import Label, Row
-from kschedx.cluster.workload_progress import max_unavailable_row
 from kschedx.engine.causes import neighbours, room
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.room import InsufficientResource, TooManyPods
@@ -39,6 +37,8 @@ from kschedx.explain.resources.rows import needs_row, room_rows
 from kschedx.explain.situation import FITS_NO_NODE, Situation
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
+from kschedx.rows.workloads import max_unavailable_row
 
 
 class RolloutStuck(Diagnosis):

@@ -7,9 +7,9 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record
-from kschedx.api.words import agree, few_names, format_count
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.base.record import Record
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import pods_of, rollable_owner, workload_kind
 from kschedx.cluster.pod_view import PodView

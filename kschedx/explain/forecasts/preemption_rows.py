@@ -5,8 +5,7 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.words import few_names
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.words import few_names
 from kschedx.engine.causes.claims import StorageExhausted
 from kschedx.engine.causes.neighbours import (
     NoPodToBeNear,
@@ -22,6 +21,7 @@ from kschedx.explain.rejections.funnel import Stage
 from kschedx.explain.situation import Situation
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import eviction_rows, priority_rows
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.unknown_fields import PRIORITY
 
 _KEEPS_DEVICES: Final = "the scheduler never takes devices from running pods"

@@ -9,10 +9,10 @@ from collections.abc import Callable, Iterator, Mapping
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.pod import Toleration
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.published import Hidden, NodeNames, published
-from kschedx.api.record import Record, field
-from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.workload import REVISION_LABEL
+from kschedx.base.published import Hidden, NodeNames, published
+from kschedx.base.record import Record, field
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import ordinal, owner_of, pods_of, rollable_owner
 from kschedx.cluster.pod_view import PodView

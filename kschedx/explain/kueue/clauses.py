@@ -2,9 +2,9 @@
 
 from typing import Final
 
-from kschedx.api.credentials import without_credentials
 from kschedx.api.kueue import ClusterQueue, KueueWorkload, LocalQueue
-from kschedx.api.words import agree, few_names, quoted
+from kschedx.base.credentials import without_credentials
+from kschedx.base.words import agree, few_names, quoted
 from kschedx.explain.kueue.evidence import AdmissionEvidence
 from kschedx.kueue import results
 from kschedx.kueue.results import AboveMaximum, KueueGap

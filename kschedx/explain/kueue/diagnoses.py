@@ -5,8 +5,7 @@ from typing import ClassVar, Final, Self
 
 from kschedx.api.kueue import NEVER, AdmissionCheck
 from kschedx.api.optional import QUEUE_LABEL
-from kschedx.api.words import agree, few_names, noun_and_names
-from kschedx.cluster.rows import Label, Row, in_label_order
+from kschedx.base.words import agree, few_names, noun_and_names
 from kschedx.cluster.units import Unit
 from kschedx.explain.diagnoses.common_steps import advise_waiting
 from kschedx.explain.explanation import ReportedDiagnosis
@@ -34,6 +33,7 @@ from kschedx.fixes.commands import kschedx
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.kueue.results import AdmissionState, KueueGap, Obstacle, QuotaInUse
+from kschedx.rows.row import Label, Row, in_label_order
 
 
 class AdmissionCheckOpen(AdmissionDiagnosis):

@@ -10,10 +10,10 @@ from typing import Final
 from kschedx.api.kueue import ClusterQueue, KueueWorkload, LocalQueue, ResourceFlavor
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
-from kschedx.api.words import few_names
 from kschedx.autoscalers.scale_up import ReplayAutoscaler
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import few_names
 from kschedx.cluster.clock import Calendar, format_duration
 from kschedx.cluster.device_claims import with_claims
 from kschedx.cluster.mutations.new_pod import admit_pod

@@ -1,12 +1,12 @@
 """The explanation of why a workload waits for Kueue, in the form that reports show."""
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record
-from kschedx.api.words import begin_sentence, end_sentence
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
+from kschedx.base.words import begin_sentence, end_sentence
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.rows import Label
 from kschedx.explain.explanation import ReportedDiagnosis
 from kschedx.fixes.fix import Fixes
+from kschedx.rows.row import Label
 
 
 class QuotaHolder(Record):

@@ -18,16 +18,15 @@ from kschedx.api.node import Node
 from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.pod import PodTemplate, Toleration
 from kschedx.api.quantity import amount, exact
-from kschedx.api.record import Record, replace
-from kschedx.api.round_amounts import round_up
-from kschedx.api.similar import nearest_first
-from kschedx.api.words import capitalized, few_names, format_count, join_all
-from kschedx.api.work import Allowance, SearchKind, stop_if_out_of_work
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, replace
+from kschedx.base.similar import nearest_first
+from kschedx.base.words import capitalized, few_names, format_count, join_all
+from kschedx.base.work import Allowance, SearchKind, stop_if_out_of_work
 from kschedx.cluster.managed_by import managed_by
 from kschedx.cluster.placement import tolerated
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
+from kschedx.cluster.round_amounts import round_up
 from kschedx.cluster.units import Unit
 from kschedx.explain.kueue.diagnoses import AdmissionNotChecked, diagnose_admission
 from kschedx.explain.kueue.diagnosis import ADMINISTRATOR, AdmissionDiagnosis, describe_workload
@@ -44,6 +43,7 @@ from kschedx.fixes.edits.edit import AmountEdit, Cost, CountEdit, Edit, Edits, S
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.queue_rows import queue_rows
 from kschedx.kueue.results import FlavorLabels, FlavorTaint, Obstacle, Slot
+from kschedx.rows.row import Label, Row
 from kschedx.simulate.outcome import AdmissionStage, Outcome
 from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.kinds import BY_TYPE

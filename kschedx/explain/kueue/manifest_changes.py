@@ -8,14 +8,14 @@ from kschedx.api.core import Namespace
 from kschedx.api.json_patch import as_document
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.api.pod import PodSpec
-from kschedx.api.record import replace
-from kschedx.api.words import capitalized
+from kschedx.base.record import replace
+from kschedx.base.words import capitalized
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.kueue_integrations import COUNT_FIELDS, ROLES
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.diffs import Diff, diff_of, field_diff, nested
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 SETTINGS: Final = "Kueue's Configuration"
 _NAME: Final = "kubernetes.io/metadata.name"

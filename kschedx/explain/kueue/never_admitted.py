@@ -10,10 +10,9 @@ from kschedx.api.numbers import parse_integer
 from kschedx.api.optional import GATED_BY, GROUP_SIZE, QUEUE_LABEL
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import PODS
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, join_names, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, join_names, noun_and_names
 from kschedx.cluster.clock import format_duration
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.cluster.units import Unit
 from kschedx.explain.forecasts.outlook import STAYS, Outlook, waits_until
@@ -39,6 +38,7 @@ from kschedx.fixes.diffs import Diff, diff_of, new_object
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.kueue.results import AboveMaximum, FlavorLabels, FlavorTaint, Obstacle
+from kschedx.rows.row import Label, Row
 
 
 class NoWorkload(AdmissionDiagnosis):

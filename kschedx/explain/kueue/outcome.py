@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.references import ObjectName
 from kschedx.explain.kueue.diagnoses import AdmissionNotChecked
 from kschedx.explain.kueue.diagnosis import AdmissionDiagnosis

@@ -9,10 +9,10 @@ from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.numbers import parse_integer
 from kschedx.api.optional import KUEUE_GROUP, MIN_PARALLELISM, QUEUE_LABEL
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Workload, is_suspended
+from kschedx.base.record import Record, cached_property
 from kschedx.cluster.operators import find_object
 from kschedx.cluster.ownership import Owner, owner_of, pods_by_owner, top_controller_of
 from kschedx.cluster.references import ObjectIdentity

@@ -5,9 +5,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.kueue import ResourceFlavor
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.base.words import agree, few_names, join_names
 from kschedx.cluster.clock import format_duration
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.explain.kueue.clauses import gap, quote
 from kschedx.explain.kueue.evidence import AdmissionEvidence
@@ -20,6 +19,7 @@ from kschedx.kueue.results import (
     QuotaInUse,
     UncheckedPart,
 )
+from kschedx.rows.row import Label, Row
 
 _MAX_ROWS: Final = 4
 _MAX_CHECKS: Final = 2

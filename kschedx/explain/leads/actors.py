@@ -5,14 +5,14 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Final
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.core import Service
 from kschedx.api.event import Event
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.lease import NODE_LEASES, Lease
 from kschedx.api.node import Node
 from kschedx.api.pod import SUCCEEDED, Pod
-from kschedx.api.record import Record, replace
+from kschedx.base.caching import cached_for_last
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, replace
 from kschedx.cluster.daemon_pods import DaemonNodes
 from kschedx.cluster.health import fault_of
 from kschedx.cluster.needs import Need, NeedKind

@@ -6,9 +6,9 @@ from typing import Final, Literal
 
 from kschedx.api.lease import Lease
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
-from kschedx.api.words import capitalized
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, replace
+from kschedx.base.words import capitalized
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.daemon_pods import all_tolerations, why_excluded
 from kschedx.cluster.health import (
@@ -22,7 +22,6 @@ from kschedx.cluster.needs import DUTIES, RETRY_SECONDS, NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.programs import Program
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.statements import Origin
 from kschedx.explain.diagnoses.common_steps import advise_waiting, inclusion_step
@@ -42,6 +41,7 @@ from kschedx.fixes.edits.corrections import CorrectTaint
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.stopping import with_replicas
+from kschedx.rows.row import Label, Row
 
 Follow = Callable[[Pod | Workload], "Followed | Literal['circle'] | None"]
 """Investigates another pod or workload. The result is None at the maximum depth, and "circle"
@@ -88,7 +88,7 @@ def lead_about(actor: Actor, evidence: Evidence, follow: Follow) -> Lead | None:
     if program is not None and actor.lacks_pod:
         return _without_pod(actor, program, evidence, follow)
     if lease is not None and (fault := fault_of(lease, evidence.cluster)):
-        report = fault.row(Label.FOUND, f"Lease {lease.namespace}/{lease.name}")
+        report = Row.of(Label.FOUND, fault.clause(f"Lease {lease.namespace}/{lease.name}"))
         lead = _lead("actor-absent", actor, "does not renew its Lease", report)
         return replace(lead, source=fault.source)
     return None
@@ -252,7 +252,10 @@ def _broken_pod(
     fault = fault_of(pod, evidence.cluster)
     assert fault is not None
     name, subject = _title(actor, program), f"pod {pod.key}{actor.on_node}"
-    lead, report = partial(_broken, actor, program, fault.state), fault.row(Label.FOUND, subject)
+    lead, report = (
+        partial(_broken, actor, program, fault.state),
+        Row.of(Label.FOUND, fault.clause(subject)),
+    )
     if fault.container or not pod.pending:
         remedy = _REPAIRS.get(fault.state, "Repair {}").format(name, pod.spec.node_name)
         diff = memory_diff(pod, fault.container) if fault.state == OUT_OF_MEMORY else None

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Final
 
 from kschedx.api.pod_fields import RuleKind, Trait, fields_with, paths_of_rules
-from kschedx.api.published import HIDDEN
+from kschedx.base.published import HIDDEN
 from kschedx.cluster.revisions import FieldChange
 from kschedx.cluster.template_differences import NODE_RULES
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS, SANDBOX_EVENTS, VOLUME_EVENTS

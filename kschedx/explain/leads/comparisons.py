@@ -6,15 +6,15 @@ from collections.abc import Callable, Iterator, Sequence
 from operator import attrgetter
 from typing import Final, NamedTuple
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import Record, replace
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
-from kschedx.api.similar import meant_name, near_names
-from kschedx.api.words import agree, few_names, format_count
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import REVISION_LABEL, PodOwner, Templated, Workload
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, replace
+from kschedx.base.similar import meant_name, near_names
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.events import Reported
 from kschedx.cluster.names import object_key, object_name
 from kschedx.cluster.needs import RETRY_SECONDS, Need
@@ -34,7 +34,6 @@ from kschedx.cluster.revisions import (
     template_changes,
     template_facts,
 )
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.start_progress import StartProgress
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.kubelet import IMAGE_ERRORS
@@ -54,6 +53,7 @@ from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.rollback import UndoRollout
+from kschedx.rows.row import Label, Row
 
 _OF_A_JOB: Final = lazy_compile(
     r"\bresources\.|image$|claimName|^(nodeSelector|affinity|tolerations)"

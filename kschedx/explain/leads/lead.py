@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
 from kschedx.cluster.needs import NeedKind
-from kschedx.cluster.rows import Row
 from kschedx.cluster.statements import Origin, Statement, StatementKind
 from kschedx.explain.forecasts.outlook import Outlook
 from kschedx.explain.leads.certainty import Certainty
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Row
 
 
 class Lead(Record):

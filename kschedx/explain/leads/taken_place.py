@@ -12,10 +12,10 @@ from kschedx.cluster.names import top_workload, workload_name
 from kschedx.cluster.ownership import rollable_owner, workload_kind
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.revisions import is_of_revision, previous_revision
-from kschedx.cluster.rows import Label, Row
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.leads.certainty import Certainty
 from kschedx.explain.leads.lead import Lead
+from kschedx.rows.row import Label, Row
 
 TAKEN_PLACE: Final = "place-taken"
 _MAX_GAP_SECONDS: Final = 15

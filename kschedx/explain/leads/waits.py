@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.event import Event
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.deployment import Deployment
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import is_one_per_node

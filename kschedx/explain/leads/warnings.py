@@ -5,10 +5,9 @@ from collections.abc import Collection, Iterable, Iterator
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.health import Fault, fault_of
 from kschedx.cluster.names import object_key, object_name
-from kschedx.cluster.rows import Label
 from kschedx.cluster.statements import Origin
 from kschedx.cluster.surroundings import present_warnings, warning_fault
 from kschedx.explain.evidence import Evidence
@@ -17,6 +16,7 @@ from kschedx.explain.leads.lead import Lead
 from kschedx.fixes import checks
 from kschedx.fixes.commands import describe_command
 from kschedx.fixes.edits.manual import ManualStep, no_fix_step
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.events import FAILED_CREATE
 
 
@@ -33,7 +33,7 @@ def reported_faults(
         for event in present_warnings(item, evidence.cluster):
             if event.source not in quoted and not (event.reason == FAILED_CREATE and is_refused):
                 lead = _lead("warning", item, warning_fault(event, evidence.cluster), evidence)
-                row = event.row(evidence.cluster.calendar)
+                row = Row.of(Label.REPORTED, event.summary(evidence.cluster.calendar))
                 yield replace(lead, rows=(row,)) if _is_asked(item, evidence) else lead
 
 
@@ -76,7 +76,7 @@ def _lead(code: str, item: Object, fault: Fault, evidence: Evidence) -> Lead:
         Certainty.SEEN,
         source=fault.source,
         key=object_key(item),
-        rows=(fault.row(Label.REPORTED, name),),
+        rows=(Row.of(Label.REPORTED, fault.clause(name)),),
         in_headline=not isinstance(item, Node) or is_asked,
         steps=(no_fix_step(f"Read more on that error of {name}", check),),
     )

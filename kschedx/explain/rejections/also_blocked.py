@@ -7,10 +7,10 @@ claim. The scheduler's own message does not mention the further causes.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.deferred import ByClass, entry_for
-from kschedx.api.published import NodeNames, published
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, all_nodes, format_count, join_names
+from kschedx.base.deferred import ByClass, entry_for
+from kschedx.base.published import NodeNames, published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, all_nodes, format_count, join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes import claims

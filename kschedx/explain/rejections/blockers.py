@@ -11,9 +11,9 @@ from itertools import filterfalse, islice
 from typing import Final
 
 from kschedx.api.node import UNSCHEDULABLE
-from kschedx.api.published import Facts, Hidden, NodeNames
-from kschedx.api.record import Record, field, replace
-from kschedx.api.words import format_count, join_names
+from kschedx.base.published import Facts, Hidden, NodeNames
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import format_count, join_names
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt, NodeScore

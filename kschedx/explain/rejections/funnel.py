@@ -10,8 +10,8 @@ from functools import cache, partial
 from itertools import chain
 from typing import Final, TypeVar
 
-from kschedx.api.deferred import ByClass, inherited_entry
-from kschedx.api.record import Record, cached_property
+from kschedx.base.deferred import ByClass, inherited_entry
+from kschedx.base.record import Record, cached_property
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.home import Home
 from kschedx.cluster.node_kinds import closed_control_plane

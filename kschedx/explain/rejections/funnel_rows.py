@@ -5,12 +5,12 @@ from collections.abc import Callable, Iterable, Iterator, Sequence, Set, Sized
 from functools import partial
 from typing import Any, Final, NamedTuple, Self
 
-from kschedx.api.deferred import ByClass, inherited_entry
 from kschedx.api.node import Taint
-from kschedx.api.published import Hidden, NodeNames
 from kschedx.api.quantity import show, show_shortfall
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, capitalized, few_names, format_count
+from kschedx.base.deferred import ByClass, inherited_entry
+from kschedx.base.published import Hidden, NodeNames
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, capitalized, few_names, format_count
 from kschedx.cluster.home import MIN_NODES_FOR_POOLS, Home
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.ownership import is_one_per_node

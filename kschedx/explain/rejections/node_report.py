@@ -4,9 +4,9 @@ import enum
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.api.published import published
-from kschedx.api.record import Record, replace
-from kschedx.api.words import join_names
+from kschedx.base.published import published
+from kschedx.base.record import Record, replace
+from kschedx.base.words import join_names
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

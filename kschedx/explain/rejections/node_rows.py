@@ -5,9 +5,8 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.selectors import IN
-from kschedx.api.words import agree, few_names
+from kschedx.base.words import agree, few_names
 from kschedx.cluster.placement import HOSTNAME
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.optional import DEVICES_ELSEWHERE
 from kschedx.engine.causes.placement import NodeAffinityMismatch
@@ -22,6 +21,7 @@ from kschedx.explain.rejections.funnel import (
     without_nodes,
 )
 from kschedx.explain.rejections.funnel_rows import phrase, phrased_groups, shortfall
+from kschedx.rows.row import Label, Row
 
 _MAX_ROWS: Final = 4
 _MAX_NAMES: Final = 2

@@ -9,11 +9,11 @@ from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final, Self
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod, PodCondition
-from kschedx.api.published import Hidden
-from kschedx.api.record import Record
-from kschedx.api.words import join_names
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
+from kschedx.base.words import join_names
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.ecosystem.scheduler_advice import PINNED_REASON, SELECTOR_REASON
 from kschedx.ecosystem.scheduler_reasons import REWORDED

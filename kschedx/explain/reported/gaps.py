@@ -7,9 +7,9 @@ from typing import Final, Self
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
 from kschedx.api.storage import SELECTED_NODE, PersistentVolumeClaim
-from kschedx.api.words import few_names, format_count
+from kschedx.base.record import Record
+from kschedx.base.words import few_names, format_count
 from kschedx.ecosystem.scheduler_advice import PINNED_REASON, SELECTOR_REASON
 from kschedx.engine.attempt import Attempt
 from kschedx.explain.reported.agreement import gives_same_reasons, parse_fit_error

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kschedx.api.credentials import without_credentials
 from kschedx.api.pod import FAILED, Pod
-from kschedx.api.published import Hidden, published
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record
+from kschedx.base.credentials import without_credentials
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.events import Reported
 from kschedx.cluster.names import top_workload, workload_name

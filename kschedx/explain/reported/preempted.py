@@ -3,12 +3,12 @@
 from collections.abc import Iterator
 
 from kschedx.api.pod import Pod
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.clock import format_roughly
 from kschedx.cluster.events import events_of
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.explain.evidence import Evidence
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.events import PREEMPTED
 from kschedx.snapshot.unknown_fields import OWNERS
 

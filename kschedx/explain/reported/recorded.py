@@ -10,12 +10,11 @@ from functools import partial
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.published import Hidden
-from kschedx.api.record import Record
-from kschedx.api.words import Paragraph, format_count, quoted
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
+from kschedx.base.words import Paragraph, format_count, quoted
 from kschedx.cluster.events import Reported
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.scheduler_advice import (
     FIRST_REASONS,
@@ -25,6 +24,7 @@ from kschedx.ecosystem.scheduler_advice import (
 )
 from kschedx.ecosystem.scheduler_reasons import MEANINGS
 from kschedx.explain.reported.agreement import parse_fit_error
+from kschedx.rows.row import Label, Row
 
 _MAX_SUMMARY_LENGTH: Final = 110
 _PUBLIC: Final = (

@@ -7,10 +7,10 @@ from typing import Final
 
 from kschedx.api.pod import Container, Pod, PodSpec, ResourceRequirements
 from kschedx.api.policy import LimitRange
-from kschedx.api.published import published
 from kschedx.api.quantity import CPU, amount, exact, show
-from kschedx.api.record import Record, replace
 from kschedx.api.vertical_autoscaler import VpaUpdates
+from kschedx.base.published import published
+from kschedx.base.record import Record, replace
 from kschedx.cluster.accounting import supported_at_pod_level
 from kschedx.cluster.mutations.addition import additions_of, without_additions
 from kschedx.cluster.mutations.mutation import containers_of

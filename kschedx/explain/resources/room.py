@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from kschedx.api.pod import Pod
-from kschedx.api.published import published
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record
+from kschedx.base.published import published
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, template_owner
 from kschedx.cluster.pod_view import PodView

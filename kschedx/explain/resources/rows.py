@@ -5,11 +5,10 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS
-from kschedx.api.words import agree, few_names, format_count, join_all
+from kschedx.base.words import agree, few_names, format_count, join_all
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.rows import Label, Row, Usage
 from kschedx.cluster.units import Unit
 from kschedx.explain.autoscaling.refusal import refusal_clause
 from kschedx.explain.evidence import Evidence
@@ -27,6 +26,7 @@ from kschedx.explain.resources.requests import (
 )
 from kschedx.explain.resources.room import is_resized, reserving_pods
 from kschedx.explain.resources.shortage import Shortage
+from kschedx.rows.row import Label, Row, Usage
 
 KUBELET_RESOURCES: Final = (CPU, MEMORY, EPHEMERAL_STORAGE)
 _MAX_NAMED: Final = 3

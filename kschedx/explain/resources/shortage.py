@@ -5,7 +5,7 @@ from itertools import chain, filterfalse, starmap
 from typing import Final, Self
 
 from kschedx.api.quantity import PODS
-from kschedx.api.record import Record, cached_property
+from kschedx.base.record import Record, cached_property
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.attempt import Attempt

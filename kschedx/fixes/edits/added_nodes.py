@@ -10,8 +10,8 @@ from kschedx.api.optional import RESOURCE_SLICE
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, exact, show
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, format_count, join_all
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, format_count, join_all
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.names import domain_word
@@ -30,7 +30,6 @@ from kschedx.cluster.placement import ZONE, is_zone_label
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.pools import machine_size, machine_type
 from kschedx.cluster.quotas import quota_refusals
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_groups import GROUP_LABELS, KARPENTER, POOL_KEY
 from kschedx.ecosystem.node_kinds import MACHINE_LABELS, OS_LABELS, POOL_LABELS, PROVIDER_TAINTS
@@ -38,6 +37,7 @@ from kschedx.ecosystem.taints import CONTROL_PLANE, LEAVING
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Wording
 from kschedx.fixes.edits.placement import is_hard
 from kschedx.fixes.pool_growth import Growth
+from kschedx.rows.row import Label, Row
 
 NEW_DOMAIN: Final = "another-than-"
 """The prefix of a made-up label value for a new zone or other domain: "another-than-zone-a"."""

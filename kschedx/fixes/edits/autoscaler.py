@@ -6,11 +6,11 @@ from kschedx.api.json_patch import Operation, json_patch
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import Quantity, amount, exact
-from kschedx.api.record import replace
-from kschedx.api.round_amounts import round_amounts
-from kschedx.api.words import join_names
 from kschedx.autoscalers.shortfalls import MoreValues
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
 from kschedx.cluster.references import ObjectIdentity
+from kschedx.cluster.round_amounts import round_amounts
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import compact_json, kubectl, merge_patch
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, Step, Wording

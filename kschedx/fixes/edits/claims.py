@@ -7,7 +7,6 @@ from kschedx.api.json_patch import Operation, apply_patch
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import Quantity
-from kschedx.api.record import Record, replace
 from kschedx.api.storage import (
     NO_PROVISIONER,
     SELECTED_NODE,
@@ -21,9 +20,10 @@ from kschedx.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
-from kschedx.api.words import agree, few_names, noun_and_names
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, few_names, noun_and_names
 from kschedx.cluster.claims import (
     bound_to_each_other,
     bound_volumes,
@@ -33,7 +33,6 @@ from kschedx.cluster.claims import (
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import controllers, template_owner, workload_kind
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import (
     compact_json,
@@ -51,6 +50,7 @@ from kschedx.fixes.recreation import (
     renew_claim_command,
     written_spec,
 )
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot, key_of
 

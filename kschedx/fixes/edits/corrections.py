@@ -7,18 +7,18 @@ from typing import Any, ClassVar, Self
 from kschedx.api.json_patch import Operation, apply_patch, as_document, escape_key
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod, PodSpec
-from kschedx.api.record import replace
 from kschedx.api.selectors import NodeSelectorRequirement
-from kschedx.api.similar import meant_name
 from kschedx.api.storage import PersistentVolume, StorageClass
-from kschedx.api.words import few_names
+from kschedx.base.record import replace
+from kschedx.base.similar import meant_name
+from kschedx.base.words import few_names
 from kschedx.cluster.placement import untolerated_taints
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import purpose_of
 from kschedx.fixes.commands import kubectl, replace_command
 from kschedx.fixes.diffs import Diff, field_diff
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, Edit, PodEdit, Step, Wording
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.custom_resources import value_at
 
 

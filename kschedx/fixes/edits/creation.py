@@ -9,18 +9,18 @@ from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Container, Pod
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import Quantity
-from kschedx.api.record import replace
 from kschedx.api.scheduling import PriorityClass
-from kschedx.api.words import few_names, join_names
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import CHANGED_FIELDS, Templated
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, join_names
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import kubectl, patch_command, replace_command
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step, W, Wording
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.admission.pod_security import ENFORCE, Traits, with_traits
 from kschedx.snapshot.admission.unread_fields import ACCOUNT
 from kschedx.snapshot.snapshot import with_annotation

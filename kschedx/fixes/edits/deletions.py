@@ -3,7 +3,7 @@
 from typing import ClassVar
 
 from kschedx.api.pod import Pod
-from kschedx.api.words import agree, noun_and_names
+from kschedx.base.words import agree, noun_and_names
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import delete_command
 from kschedx.fixes.edits.edit import Cost, Edit, Step, Wording

@@ -23,7 +23,7 @@ from kschedx.api.json_patch import json_patch
 from kschedx.api.meta import Object
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.references import ObjectIdentity

@@ -10,12 +10,11 @@ from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, UNSCHEDULABLE
 from kschedx.api.pod import Pod, Toleration
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, join_names, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, join_names, noun_and_names
 from kschedx.cluster.ownership import is_custom_workload, workload_kind
 from kschedx.cluster.placement import tolerates
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.compared_operators import COMPARED, NOT_COMPARED
 from kschedx.fixes.commands import (
@@ -27,6 +26,7 @@ from kschedx.fixes.commands import (
 from kschedx.fixes.diffs import nested
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step, Wording
 from kschedx.fixes.edits.workloads import WorkloadEdit
+from kschedx.rows.row import Label, Row
 
 BYPASS: Final = "--disable-eviction"
 

@@ -8,24 +8,24 @@ from typing import Any, ClassVar, Final, Self, TypeVar
 
 from kschedx.api.json_patch import Operation, json_patch
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import is_older
-from kschedx.api.round_amounts import round_amounts
-from kschedx.api.words import agree, few_names
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Templated
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import agree, few_names
 from kschedx.cluster.home import Home
 from kschedx.cluster.names import relative_name, workload_name
 from kschedx.cluster.operators import Operated
 from kschedx.cluster.ownership import template_owner, top_controller_of, workload_kind
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
+from kschedx.cluster.round_amounts import round_amounts
 from kschedx.cluster.template_differences import TemplateDifferences
 from kschedx.cluster.units import Unit
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import ResourcePatch, patch_command
 from kschedx.fixes.recreation import recreatable, recreate_command, written_spec
+from kschedx.rows.row import Label, Row
 from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.kinds import BY_TYPE, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot

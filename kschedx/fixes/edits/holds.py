@@ -6,9 +6,9 @@ from typing import ClassVar
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.workload import Scalable
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.cluster.clock import format_roughly
 from kschedx.cluster.managed_by import managed_by
 from kschedx.cluster.names import relative_name, workload_name
@@ -20,7 +20,6 @@ from kschedx.cluster.ownership import (
     workload_kind,
 )
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.scalers import scaler_of
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.gates import GATES
@@ -30,6 +29,7 @@ from kschedx.fixes.edits.edit import Cost, Edit, KeyedEdit, Step, Wording
 from kschedx.fixes.movable import work_seconds
 from kschedx.fixes.recreation import recreatable, still_waits
 from kschedx.fixes.stopping import scaler_edit
+from kschedx.rows.row import Label, Row
 
 
 class HoldPods(Edit):

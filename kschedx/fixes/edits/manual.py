@@ -3,14 +3,14 @@
 from typing import ClassVar, Final, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import as_sentence
-from kschedx.cluster.rows import Label, Row, not_simulated
+from kschedx.base.record import replace
+from kschedx.base.words import as_sentence
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.checks import Check
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.diffs import Diff
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, Edits, Step
+from kschedx.rows.row import Label, Row, not_simulated
 
 NO_FIX: Final = Row(Label.NOTE, "kschedx knows no fix for this")
 NO_COMMAND: Final = Row(Label.NOTE, "kschedx knows no command for this")

@@ -5,12 +5,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import ClassVar, Final, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.words import few_names, format_count
+from kschedx.base.words import few_names, format_count
 from kschedx.cluster.clock import format_roughly
 from kschedx.cluster.mutations.example import own_empty_dirs
 from kschedx.cluster.names import workload_name
 from kschedx.cluster.ownership import pods_in_namespace, template_owner
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, Edits, Step, Wording
@@ -18,6 +17,7 @@ from kschedx.fixes.edits.holds import HoldPods
 from kschedx.fixes.movable import Price, count_ready, work_seconds
 from kschedx.fixes.prices import Dip
 from kschedx.fixes.shell import IF_LAST_SUCCEEDED, with_cleanup
+from kschedx.rows.row import Label, Row
 
 _MARK: Final = "kschedx.io/move"
 """The label by which kubectl drain selects the one pod."""

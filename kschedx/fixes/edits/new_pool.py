@@ -3,8 +3,8 @@
 from typing import ClassVar
 
 from kschedx.api.pod import Affinity, NodeAffinity, Pod
-from kschedx.api.record import replace
 from kschedx.api.selectors import IN, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from kschedx.base.record import replace
 from kschedx.fixes.edits.edit import PodEdit
 
 

@@ -7,10 +7,9 @@ from kschedx.api.cluster_autoscaler import STATUS_MAP, GroupHealth, NodeGroupSta
 from kschedx.api.meta import StringMap
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import exact
-from kschedx.api.record import replace
-from kschedx.api.words import format_count, join_all
+from kschedx.base.record import replace
+from kschedx.base.words import format_count, join_all
 from kschedx.cluster.pools import pools_of, status_map
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.clouds import GKE
 from kschedx.ecosystem.node_groups import PROPOSED_GROUP
@@ -19,6 +18,7 @@ from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.autoscaler import AutoscalerEdit
 from kschedx.fixes.edits.edit import Step, Wording
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.config_maps import template_entry, with_node_groups
 from kschedx.snapshot.group_members import target_of
 

@@ -6,15 +6,15 @@ from typing import ClassVar, Final, Self
 from kschedx.api.node import Node, Taint
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import PODS, exact
-from kschedx.api.record import replace
-from kschedx.api.words import few_names, join_names, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, join_names, noun_and_names
 from kschedx.cluster.node_kinds import is_dedicated_control_plane
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.diffs import diff_of
 from kschedx.fixes.edits.edit import KUBELET, NODE_OWNER, Cost, CountEdit, Edit, Step, Wording
+from kschedx.rows.row import Label, Row
 
 _MAX_NAMED_NODES: Final = 3
 """With more nodes, a message gives their number and a command selects them by label."""

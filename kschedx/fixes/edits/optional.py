@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from kschedx.api.deferred import DeferredClass
+from kschedx.base.deferred import DeferredClass
 
 if TYPE_CHECKING:
     from kschedx.fixes.edits import devices

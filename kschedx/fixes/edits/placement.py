@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Final, Self
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import LabelSelector
 from kschedx.api.node import Taint
 from kschedx.api.pod import (
@@ -18,16 +17,17 @@ from kschedx.api.pod import (
     Toleration,
     TopologySpreadConstraint,
 )
-from kschedx.api.record import replace
-from kschedx.api.words import few_names, join_names, noun_and_names
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, join_names, noun_and_names
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import HOSTNAME
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.taints import SPOT, Purpose, purpose_of
 from kschedx.fixes.edits.edit import NODE_OWNER, Cost, CountEdit, PodEdit, Step, Wording
+from kschedx.rows.row import Label, Row
 
 NODE_AFFINITY: Final = "nodeAffinity"
 POD_AFFINITY: Final = "podAffinity"

@@ -9,13 +9,13 @@ from typing import ClassVar
 
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.scheduling import PriorityClass
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Cost, PodEdit, Step, Wording
+from kschedx.rows.row import Label, Row
 
 
 class RaisePriority(PodEdit):

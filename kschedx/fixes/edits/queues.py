@@ -6,13 +6,13 @@ from typing import Any, ClassVar, Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import amount, exact, show
-from kschedx.api.record import replace
-from kschedx.api.round_amounts import round_up
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup, Queue
-from kschedx.api.words import format_count, join_names
+from kschedx.base.record import replace
+from kschedx.base.words import format_count, join_names
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.pod_groups import JOB
 from kschedx.cluster.references import ObjectIdentity
+from kschedx.cluster.round_amounts import round_up
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import merge_patch
 from kschedx.fixes.edits.edit import AmountEdit, Cost, CountEdit, Edit, KeyedEdit, Step, Wording

@@ -10,17 +10,17 @@ from typing import ClassVar, Final, Self
 from kschedx.api.json_patch import json_patch
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, amount, exact
-from kschedx.api.record import replace
-from kschedx.api.round_amounts import round_amounts, smallest_amount
 from kschedx.api.vertical_autoscaler import VerticalPodAutoscaler
-from kschedx.api.words import join_all, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import join_all, noun_and_names
 from kschedx.cluster.mutations.example import template_made_from
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
+from kschedx.cluster.round_amounts import round_amounts, smallest_amount
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import delete_command, join_commands, kubectl
 from kschedx.fixes.diffs import diff_of
 from kschedx.fixes.edits.edit import Cost, Edit, PodEdit, Step, Wording
+from kschedx.rows.row import Label, Row
 
 _OVERCOMMITTED: Final = frozenset({CPU, MEMORY, EPHEMERAL_STORAGE})
 """The resources for which a container's limit may be higher than its request."""

@@ -5,22 +5,22 @@ from typing import ClassVar, Final, Self
 
 from kschedx.api.json_patch import as_document
 from kschedx.api.pod import Pod, PodTemplate
-from kschedx.api.record import replace
-from kschedx.api.words import capitalized
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
+from kschedx.base.words import capitalized
 from kschedx.cluster.managed_by import managed_by
 from kschedx.cluster.names import object_name
 from kschedx.cluster.operators import operator_of
 from kschedx.cluster.ownership import template_of
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.cluster.revisions import previous_revision, revision_number, template_of_revision
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.deploy_tools import RELEASE_NAME, RELEASE_NAMESPACE
 from kschedx.fixes.commands import helm, kubectl
 from kschedx.fixes.diffs import diff_of, source_row
 from kschedx.fixes.edits.edit import Approach, Cost, Edit, Step, W, Wording
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -7,12 +7,11 @@ from kschedx.api.json_patch import apply_patch, json_patch
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.quantity import PODS, exact
-from kschedx.api.record import replace
-from kschedx.api.round_amounts import round_amounts, round_up
-from kschedx.api.words import agree, format_count, join_all, join_names
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.strategy import StrategyChange
 from kschedx.api.workloads.workload import Rollable, Scalable, Workload
+from kschedx.base.record import replace
+from kschedx.base.words import agree, format_count, join_all, join_names
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import (
     Owner,
@@ -25,10 +24,11 @@ from kschedx.cluster.ownership import (
 )
 from kschedx.cluster.quotas import counted_resource
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
+from kschedx.cluster.round_amounts import round_amounts, round_up
 from kschedx.cluster.views import ClusterView
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Cost, Edit, KeyedEdit, Step, W, Wording
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import key_of
 
 

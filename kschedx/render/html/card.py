@@ -4,10 +4,10 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from kschedx.cluster.rows import Label, Row, Usage
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
+from kschedx.rows.row import Label, Row, Usage
 
 _DETAIL: Final = "detail"
 """The class of what is shown only with the details."""

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.api.words import as_sentence
+from kschedx.base.words import as_sentence
 from kschedx.render import tones
 from kschedx.render.html.card import render_card
 from kschedx.render.html.markup import Markup, concatenate, tag

@@ -5,8 +5,8 @@ from itertools import pairwise
 from math import log2
 from typing import Final
 
-from kschedx.api.record import Record, replace
-from kschedx.api.words import format_count, join_names
+from kschedx.base.record import Record, replace
+from kschedx.base.words import format_count, join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.render.html.markup import Markup, concatenate, swatch, tag
 from kschedx.render.html.page import remainder, table

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.api.record import Record
-from kschedx.api.words import format_count
+from kschedx.base.record import Record
+from kschedx.base.words import format_count
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.rejections.also_blocked import AlsoBlocked
 from kschedx.explain.rejections.blockers import Blocker, NodeResult

@@ -6,7 +6,7 @@ from collections.abc import Iterable, Sequence
 from functools import cache
 from importlib.resources import files
 
-from kschedx.api.words import Paragraph, format_count
+from kschedx.base.words import Paragraph, format_count
 from kschedx.render.html.card import render_card
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.reports.cards.card import Card

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.api.words import format_count, join_names
+from kschedx.base.words import format_count, join_names
 from kschedx.render.html.markup import Markup, tag
 from kschedx.render.html.page import page, paragraphs, remainder, section, table
 from kschedx.reports.candidates import RankedCandidate

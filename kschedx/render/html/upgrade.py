@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.api.words import format_count
+from kschedx.base.words import format_count
 from kschedx.cluster.clock import format_time
 from kschedx.render import tones
 from kschedx.render.html.lanes import Period, PeriodCollector, event_table, lanes

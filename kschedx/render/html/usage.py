@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.api.quantity import PODS, show
-from kschedx.api.words import format_count, join_names
+from kschedx.base.words import format_count, join_names
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.rejections.also_blocked import AlsoBlocked

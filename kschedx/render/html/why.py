@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.quantity import show
-from kschedx.api.words import few_names, format_count
+from kschedx.base.words import few_names, format_count
 from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation

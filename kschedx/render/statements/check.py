@@ -2,12 +2,12 @@
 
 from collections.abc import Iterator
 
-from kschedx.api.record import replace
-from kschedx.api.words import few_names
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import replace
+from kschedx.base.words import few_names
 from kschedx.render.statements.statement import BriefStatement, of_fix, of_texts, visible
 from kschedx.reports.cards.check import problem_card
 from kschedx.reports.check import CheckReport, Problem
+from kschedx.rows.row import Label, Row
 
 
 def of_check(report: CheckReport) -> Iterator[BriefStatement]:

@@ -3,15 +3,15 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.words import format_count
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import replace
+from kschedx.base.words import format_count
 from kschedx.cluster.statements import Origin, StatementKind
 from kschedx.explain.explanation import Explanation, ReportedDiagnosis
 from kschedx.explain.leads.certainty import Certainty
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.topic import Topic
 from kschedx.render.statements.statement import BriefStatement, fallback, of_row
+from kschedx.rows.row import Label, Row
 
 RowStatements = Iterator[tuple[Row, BriefStatement]]
 """Rows, each with its statement. A later statement for a row replaces an earlier one."""

@@ -3,8 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.words import join_names
-from kschedx.cluster.rows import Label
+from kschedx.base.words import join_names
 from kschedx.explain.topic import Topic
 from kschedx.render.statements.statement import (
     BriefStatement,
@@ -16,6 +15,7 @@ from kschedx.render.statements.statement import (
 )
 from kschedx.reports.cards.preempt import preempt_card
 from kschedx.reports.preempt import PreemptReport
+from kschedx.rows.row import Label
 
 _MAX_CANDIDATES: Final = 6
 _PROOFS: Final = {

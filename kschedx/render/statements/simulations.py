@@ -2,9 +2,8 @@
 
 from collections.abc import Iterable, Iterator
 
-from kschedx.api.record import replace
-from kschedx.api.words import format_count
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import replace
+from kschedx.base.words import format_count
 from kschedx.render.statements.statement import (
     BriefStatement,
     fallback,
@@ -20,6 +19,7 @@ from kschedx.reports.cards.upgrade import rollout_card, rollout_list_card
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.report import is_warning
 from kschedx.reports.upgrade import RolloutList, RolloutReport
+from kschedx.rows.row import Label, Row
 
 
 def of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:

@@ -3,12 +3,12 @@
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.api.record import Record, replace
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import Record, replace
 from kschedx.cluster.statements import Origin, StatementKind
 from kschedx.explain.topic import TopicParagraph
 from kschedx.fixes.fix import Fix
 from kschedx.reports.cards.card import Card, WhatToDo
+from kschedx.rows.row import Label, Row
 
 _COMMAND_LABELS: Final = (Label.RUN, Label.CHECK)
 

@@ -3,10 +3,9 @@
 from collections.abc import Hashable, Iterator
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count, join_names
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import StatementKind
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.rejections.node_report import PodOnNode
@@ -31,6 +30,7 @@ from kschedx.reports.cards.why import why_card
 from kschedx.reports.cards.why_rows import other_pod_rows, workload_rows
 from kschedx.reports.overview import OverviewRow
 from kschedx.reports.why import WhyReport, workload_headline
+from kschedx.rows.row import Label, Row
 
 _MAX_REPORTS: Final = 3
 _DERIVED: Final = StatementKind.DERIVED

@@ -5,13 +5,13 @@ import string
 from collections.abc import Callable, Iterable, Sequence
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.cluster.rows import Label, Row, Usage
+from kschedx.base.record import replace
 from kschedx.fixes.commands import with_source
 from kschedx.fixes.fix import Fix
 from kschedx.render.text.page import PIPE_WIDTH, Page, Style
 from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
 from kschedx.reports.settled import Settled
+from kschedx.rows.row import Label, Row, Usage
 
 _MAX_LINES: Final = 36
 """The height of a short answer at PIPE_WIDTH. Fixes after the first give way to it."""

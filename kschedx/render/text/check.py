@@ -7,8 +7,8 @@ from typing import Final
 
 from rich.cells import cell_len
 
-from kschedx.api.words import as_sentence, join_names
-from kschedx.gate.findings import Severity
+from kschedx.base.words import as_sentence, join_names
+from kschedx.check.findings import Severity
 from kschedx.render import tones
 from kschedx.render.text.card import (
     source_sentence,

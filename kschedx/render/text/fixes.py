@@ -4,11 +4,11 @@ from collections.abc import Iterator, Sequence
 from itertools import groupby
 from typing import Final
 
-from kschedx.cluster.rows import Label
 from kschedx.fixes.commands import with_source
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.shell import script_lines
 from kschedx.render.text.page import PIPE_WIDTH, wrap
+from kschedx.rows.row import Label
 
 _WIDTH: Final = PIPE_WIDTH - len("# ")
 

@@ -10,9 +10,9 @@ import textwrap
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record, cached_property, field
-from kschedx.api.words import Paragraph, format_count
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property, field
+from kschedx.base.words import Paragraph, format_count
 from kschedx.reports.report import PodReport, Report
 
 if TYPE_CHECKING:  # a short answer without colours does not load them

@@ -4,7 +4,7 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.api.words import agree, format_count
+from kschedx.base.words import agree, format_count
 from kschedx.explain.gangs import GroupExplanation
 from kschedx.render.text.card import render_card
 from kschedx.render.text.page import Page, Style, table, write_remainder

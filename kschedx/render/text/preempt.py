@@ -2,8 +2,8 @@
 
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.words import format_count, join_names
+from kschedx.base.record import replace
+from kschedx.base.words import format_count, join_names
 from kschedx.explain.forecasts.what_if import Victim
 from kschedx.render.text.card import render_card, within_one_screen
 from kschedx.render.text.page import Page, Style, table, write_remainder, write_rows

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from rich.text import Text
 
 from kschedx.api.quantity import show
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.render.text.card import render_card, write_card_rows
 from kschedx.render.text.page import Page, Style, table
 from kschedx.reports.cards.queues import queues_card

@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from rich.text import Text
 
-from kschedx.api.words import format_count
+from kschedx.base.words import format_count
 from kschedx.engine.attempt import NodeScore
 from kschedx.render.text.card import write_source
 from kschedx.render.text.page import Page, Style, table

@@ -6,8 +6,8 @@ from typing import Final
 
 from rich.text import Text
 
-from kschedx.api.record import replace
-from kschedx.api.words import format_count
+from kschedx.base.record import replace
+from kschedx.base.words import format_count
 from kschedx.cluster.clock import format_time
 from kschedx.render import tones
 from kschedx.render.text.card import render_card

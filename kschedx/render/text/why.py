@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.api.words import few_names, format_count
+from kschedx.base.words import few_names, format_count
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.rejections.funnel_rows import ClosestNode, FunnelRow

@@ -7,7 +7,7 @@ from rich.table import Table
 from rich.text import Text
 
 from kschedx.api.quantity import show
-from kschedx.api.words import Paragraph, agree, format_count, join_names
+from kschedx.base.words import Paragraph, agree, format_count, join_names
 from kschedx.explain.autoscaling.report import ScaleUpReport
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.rejections.also_blocked import AlsoBlocked

@@ -4,9 +4,9 @@ import enum
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.record import Record
-from kschedx.cluster.rows import Row
+from kschedx.base.record import Record
 from kschedx.fixes.fix import Fix, Fixes
+from kschedx.rows.row import Row
 
 MAX_SHOWN_FIXES: Final = 3
 

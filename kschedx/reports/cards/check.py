@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.words import agree
+from kschedx.base.record import replace
+from kschedx.base.words import agree
+from kschedx.check.findings import Severity
 from kschedx.fixes.edits.manual import reading_step
 from kschedx.fixes.fix import Fix, Fixes
-from kschedx.gate.findings import Severity
 from kschedx.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.reports.check import Problem
 

@@ -4,14 +4,14 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, format_count, join_all
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count, join_all
 from kschedx.cluster.clock import format_roughly
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.fix import Fix
 from kschedx.reports.cards.card import Entry
 from kschedx.reports.overview import OverviewRow
+from kschedx.rows.row import Label, Row
 
 _MAX_HEIGHT: Final = 19
 """The lines for all entries. An entry counts with its usual height, whatever its words."""

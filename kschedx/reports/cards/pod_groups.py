@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.api.words import format_count
+from kschedx.base.words import format_count
 from kschedx.explain.gangs import GroupState
 from kschedx.reports.cards.card import Card, Entry, NextQuestion, Tone, WhatToDo
 from kschedx.reports.pod_groups import PodGroupReport, QueueReport

@@ -2,11 +2,11 @@
 
 from collections.abc import Iterator
 
-from kschedx.api.words import MAX_NAMES_LISTED, join_all
-from kschedx.cluster.rows import Label, Row, in_label_order
+from kschedx.base.words import MAX_NAMES_LISTED, join_all
 from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.reports.cards.card import Card, Tone, WhatToDo
 from kschedx.reports.preempt import PreemptReport
+from kschedx.rows.row import Label, Row, in_label_order
 
 
 def preempt_card(report: PreemptReport) -> Card:

@@ -1,8 +1,8 @@
 """The card of `kschedx queues`."""
 
-from kschedx.cluster.rows import Label, Row
 from kschedx.reports.cards.card import Card, Tone
 from kschedx.reports.queues import QueuesReport
+from kschedx.rows.row import Label, Row
 
 
 def queues_card(report: QueuesReport) -> Card:

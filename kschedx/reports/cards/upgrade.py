@@ -4,15 +4,15 @@ from collections import Counter
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.words import agree, few_names, join_all
+from kschedx.base.words import agree, few_names, join_all
 from kschedx.cluster.clock import format_duration
-from kschedx.cluster.rows import Label, Row, in_label_order
 from kschedx.fixes.commands import kschedx
 from kschedx.fixes.edits.deletions import RecreatePods
 from kschedx.fixes.fix import Fixes
 from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, Tone, WhatToDo
 from kschedx.reports.cards.simulation import tone_of
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
+from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.scenarios.rollout.report import RolloutOutcome
 
 _MAX_ENTRIES: Final = 8

@@ -3,8 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.cluster.rows import Label, Row, within_card
+from kschedx.base.record import replace
 from kschedx.explain.explanation import ExplainedWorkload, Explanation
 from kschedx.explain.kueue.explanation import AdmissionExplanation
 from kschedx.explain.situation import Situation
@@ -14,6 +13,7 @@ from kschedx.reports.cards.overview import overview_entries
 from kschedx.reports.cards.why_rows import doubt_rows, other_pod_rows, workload_rows
 from kschedx.reports.overview import OverviewRow
 from kschedx.reports.why import WhyReport, workload_headline
+from kschedx.rows.row import Label, Row, within_card
 
 Explained = AdmissionExplanation | Explanation | ExplainedWorkload
 MAX_REPORTS: Final = 3

@@ -3,16 +3,16 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.ownership import pod_owner_kind
 from kschedx.cluster.pod_creation import CreationRefusal
-from kschedx.cluster.rows import Label, Row
 from kschedx.explain.explanation import ExplainedWorkload
 from kschedx.explain.reported.agreement import AgreementStatus
 from kschedx.explain.situation import FITS_NO_NODE
 from kschedx.fixes.fix import Fixes
 from kschedx.reports.cards.overview import fix_rows
 from kschedx.reports.why import WhyReport
+from kschedx.rows.row import Label, Row
 
 _ONLY_PODS: Final = ("has-pending-pods", "pods-not-ready", "rollout-held")
 """The diagnoses of a workload that add little to those of its Pending pods, unless it is stuck."""

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.words import few_names
+from kschedx.base.words import few_names
 from kschedx.cluster.clock import format_duration, grace_period
 from kschedx.cluster.operators import operator_of
-from kschedx.cluster.rows import Label, Row
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.blocking_budget import budget_summary
 from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance

@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.budgets import format_budget_limit, never_allows
-from kschedx.cluster.rows import Label, Row
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.evicted_pods import pending_rows, pod_name, refused_rows, why_pending
 from kschedx.scenarios.drain.kubectl import BlockReason, UnevictedPod
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance

@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.clock import format_duration, grace_period
 from kschedx.cluster.ownership import Owner
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.drains import RestartElsewhere
 from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.moves import moved_pods
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.description import describe
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.scenarios.drain.report import DrainRun

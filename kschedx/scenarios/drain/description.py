@@ -7,8 +7,8 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
-from kschedx.api.words import agree, format_count, join_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.cluster.budgets import format_budget_limit, never_allows
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.missing_facts import unseen_pods

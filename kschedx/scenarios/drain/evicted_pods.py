@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
-from kschedx.cluster.refusal_rows import refusal_reason, refusal_rows
-from kschedx.cluster.rows import Label, Row
+from kschedx.rows.refusals import refusal_reason, refusal_rows
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.scenarios.pending_pod import evidence_with_autoscaler, pending_summary
 from kschedx.scenarios.summary import Summary

@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from kschedx.api.record import cached_property, replace
-from kschedx.api.words import few_names
+from kschedx.base.record import cached_property, replace
+from kschedx.base.words import few_names
 from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.fixes.advice import advise

@@ -13,8 +13,8 @@ from functools import partial
 from typing import Final, Self
 
 from kschedx.api.pod import MIRROR
-from kschedx.api.record import Record, replace
 from kschedx.api.selectors import EVERYTHING, Selector
+from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds, grace_period
 from kschedx.simulate import nodes
 from kschedx.simulate.events import CLIENT

@@ -7,17 +7,17 @@ from functools import cache
 from itertools import islice
 from typing import Final
 
-from kschedx.api.record import replace
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import Owner, rollable_owner
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.advice import advise
 from kschedx.fixes.edits.drains import AddReplicaForDrain
 from kschedx.fixes.edits.edit import Edits, apply_to_workload, are_supported
 from kschedx.fixes.edits.placement import HonorTaints
 from kschedx.fixes.fix import Fix, Fixes, steps
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.damage import outcome_of
 from kschedx.scenarios.drain.description import describe
 from kschedx.scenarios.drain.maintenance import Maintenance, SimulatedMaintenance

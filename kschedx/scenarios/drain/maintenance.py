@@ -9,9 +9,9 @@ from typing import Final
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import amount, exact
-from kschedx.api.record import Record, cached_property, field, replace
-from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cluster.budgets import never_allows
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.missing_facts import unseen_pods

@@ -6,11 +6,10 @@ from itertools import islice
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import MAX_NAMES_LISTED, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import MAX_NAMES_LISTED, noun_and_names
 from kschedx.cluster.health import OUT_OF_MEMORY, fault_of
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.diagnoses.own_spec import memory_diff
 from kschedx.fixes import checks
@@ -20,6 +19,7 @@ from kschedx.fixes.edits.drains import cordon
 from kschedx.fixes.edits.edit import Cost
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.fix import Fix
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.damage import restarted_failing_pods
 from kschedx.scenarios.drain.kubectl import BlockReason
 from kschedx.scenarios.drain.local_data import tied_node

@@ -3,13 +3,13 @@
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.words import few_names
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import replace
+from kschedx.base.words import few_names
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.drains import AddDrainOptions, OneNodeAtATime, OrderNodes
 from kschedx.fixes.edits.edit import Step
 from kschedx.fixes.fix import Fix
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.kubectl import DrainOptions
 from kschedx.scenarios.drain.maintenance import Replacement, SimulatedMaintenance
 

@@ -9,9 +9,9 @@ from kschedx.api.meta import Object
 from kschedx.api.node import NO_SCHEDULE, Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimStatus
 from kschedx.api.workloads.workload import Rollable, Scalable, as_rollable
+from kschedx.base.record import Record, replace
 from kschedx.cluster.budgets import never_allows
 from kschedx.cluster.mutations.new_pod import replacement_of
 from kschedx.cluster.new_nodes import lasting_taints

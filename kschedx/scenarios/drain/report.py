@@ -3,9 +3,9 @@
 from enum import StrEnum
 from typing import Self
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record
-from kschedx.api.words import agree, join_names
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record
+from kschedx.base.words import agree, join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.scenarios.summary import Summary

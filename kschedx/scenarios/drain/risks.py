@@ -10,9 +10,9 @@ from typing import Final
 
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
-from kschedx.api.words import OnProgress, few_names
-from kschedx.api.work import Allowance, SearchKind
+from kschedx.base.record import Record, replace
+from kschedx.base.words import OnProgress, few_names
+from kschedx.base.work import Allowance, SearchKind
 from kschedx.cluster.placement import ZONE
 from kschedx.scenarios.drain.description import describe
 from kschedx.scenarios.drain.kubectl import (

@@ -3,10 +3,10 @@
 from collections.abc import Iterator
 
 from kschedx.api.node import UNSCHEDULABLE
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.ownership import KRUISE_DAEMON_SET, is_one_per_node
 from kschedx.cluster.placement import ZONE, tolerated
-from kschedx.cluster.rows import Label, Row
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.kubectl import BlockReason
 from kschedx.scenarios.drain.local_data import zonal_pods
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance

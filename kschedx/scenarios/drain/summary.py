@@ -4,14 +4,15 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, few_names, format_count, join_all, noun_and_names
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import agree, few_names, format_count, join_all, noun_and_names
 from kschedx.cluster.clock import format_duration
-from kschedx.cluster.missing_facts import UNSEEN_PODS, unseen_pods
-from kschedx.cluster.rows import Label, Row
+from kschedx.cluster.missing_facts import unseen_pods
 from kschedx.fixes.drain_rows import DrainHarm
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import eviction_rows
+from kschedx.rows.row import Label, Row
+from kschedx.rows.workloads import UNSEEN_PODS
 from kschedx.scenarios.drain import side_effects
 from kschedx.scenarios.drain.blocked_pods import blocked_summary, needed_options, staying_pods
 from kschedx.scenarios.drain.damage import long_grace_period

@@ -5,7 +5,7 @@ from typing import Final
 
 from kschedx.api.core import Namespace
 from kschedx.api.webhooks import ValidatingWebhookConfiguration, Webhook
-from kschedx.api.words import noun_and_names
+from kschedx.base.words import noun_and_names
 from kschedx.ecosystem.operator_budgets import EVICTION_WEBHOOKS
 from kschedx.scenarios.pods import name_pods
 from kschedx.simulate.live_pod import LivePod

@@ -21,9 +21,9 @@ from collections.abc import Sequence
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
-from kschedx.api.record import Record
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.record import Record
 from kschedx.cluster.attachments import disks_of
 from kschedx.cluster.mutations.addition import additions_of
 from kschedx.cluster.mutations.new_pod import next_pod_of

@@ -5,10 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping
 from typing import Final
 
-from kschedx.api.errors import UsageError
 from kschedx.api.pod import Container, Pod, PodTemplate
 from kschedx.api.quantity import canonical
-from kschedx.api.record import replace
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import (
     CHANGED_FIELDS,
@@ -17,6 +15,8 @@ from kschedx.api.workloads.workload import (
     Rollable,
     Scalable,
 )
+from kschedx.base.errors import UsageError
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import is_part_of_workload, pods_of
 from kschedx.cluster.revisions import revisions_of, with_restart_annotation
 from kschedx.cluster.workload_progress import outdated

@@ -3,15 +3,15 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.quotas import REPLICA_SETS, QuotaRefusal
-from kschedx.cluster.refusal_rows import refusal_reason, refusal_rows
-from kschedx.cluster.rows import Label, Row
-from kschedx.cluster.workload_progress import max_unavailable_row
+from kschedx.rows.refusals import refusal_reason, refusal_rows
+from kschedx.rows.row import Label, Row
+from kschedx.rows.workloads import max_unavailable_row
 from kschedx.scenarios.pending_pod import evidence_with_autoscaler, pending_summary
 from kschedx.scenarios.pods import state_on_node, why_not_removed
 from kschedx.scenarios.rollout.description import format_requests

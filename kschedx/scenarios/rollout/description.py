@@ -6,8 +6,8 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.quantity import CPU, MEMORY, show
-from kschedx.api.record import replace
-from kschedx.api.words import format_count, join_names
+from kschedx.base.record import replace
+from kschedx.base.words import format_count, join_names
 from kschedx.cluster.accounting import Amounts
 from kschedx.cluster.clock import Seconds, format_roughly, format_time
 from kschedx.cluster.names import relative_name

@@ -9,16 +9,15 @@ from typing import Final
 
 from kschedx.api.pod import Pod, PodSchedulingGate
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import replace
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.words import few_names, join_names
-from kschedx.api.work import Allowance, SearchKind
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, join_names
+from kschedx.base.work import Allowance, SearchKind
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.home import Home
 from kschedx.cluster.ownership import owner_of, template_owner
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import Stage
@@ -38,6 +37,7 @@ from kschedx.fixes.fix import Fix, Fixes, for_manifests, steps
 from kschedx.fixes.harm import harm, rollout_harm
 from kschedx.fixes.new_nodes import models, node_like
 from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.more_room import Ending, MoreRoom
 from kschedx.scenarios.pending_pod import evidence_of, pending_summary
 from kschedx.scenarios.rollout.description import workload_outcome

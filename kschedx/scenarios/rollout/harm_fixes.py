@@ -3,8 +3,8 @@
 from collections.abc import Iterator
 
 from kschedx.api.quantity import CPU, MEMORY, amount
-from kschedx.api.record import replace
 from kschedx.api.workloads.workload import as_rollable
+from kschedx.base.record import replace
 from kschedx.explain.evidence import Evidence
 from kschedx.fixes.edits.edit import Edits
 from kschedx.fixes.edits.resources import LowerRequest

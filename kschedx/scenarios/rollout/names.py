@@ -1,6 +1,6 @@
 """What the answer about a rollout calls its pods, and the pods that compete with them."""
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.names import name_owner, relative_name
 from kschedx.cluster.ownership import workload_kind
 from kschedx.scenarios.pods import name_pods

@@ -13,9 +13,9 @@ from weakref import WeakKeyDictionary
 
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import Pod, PodStatus
-from kschedx.api.record import replace
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.work import extra_work_limit
+from kschedx.base.record import replace
+from kschedx.base.work import extra_work_limit
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import ONE_PER_NODE, Owner
 from kschedx.cluster.pod_view import PodView

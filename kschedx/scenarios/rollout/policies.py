@@ -7,7 +7,7 @@ reserved until its replacement has a node.
 
 from typing import ClassVar
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import owner_of
 from kschedx.cluster.pod_view import PodView
 from kschedx.scenarios.rollout.report import PolicyOutcome, RolloutOutcome

@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from enum import StrEnum
 
-from kschedx.api.published import Hidden, published
-from kschedx.api.record import Record, field
-from kschedx.api.words import agree, format_count, join_names
+from kschedx.base.published import Hidden, published
+from kschedx.base.record import Record, field
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.names import name_owner, relative_name
 from kschedx.cluster.ownership import Owner

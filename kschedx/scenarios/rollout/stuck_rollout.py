@@ -7,14 +7,13 @@ from itertools import islice
 from typing import TYPE_CHECKING
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, as_sentence, few_names
 from kschedx.api.workloads.workload import Rollable, as_rollable
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import agree, as_sentence, few_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.revisions import previous_revision, revision_number, template_of_revision
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability
 from kschedx.fixes import checks
@@ -27,6 +26,7 @@ from kschedx.fixes.edits.priority import RaisePriority
 from kschedx.fixes.edits.resources import CapRequest
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.pods import Hints, fixes_for_pod
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.pending_pod import evidence_with_autoscaler
 from kschedx.scenarios.rollout.change import RESTARTED, differences, is_under_way
 from kschedx.scenarios.rollout.description import describe

@@ -5,15 +5,15 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, replace
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.daemon_pods import misspelled_selector
-from kschedx.cluster.rows import Label, Row
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import eviction_rows
 from kschedx.fixes.outcome_rows import growth
 from kschedx.fixes.prices import Dip
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.pods import name_pods
 from kschedx.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.scenarios.rollout.report import NewPod, RolloutOutcome, RolloutRun

@@ -10,9 +10,9 @@ is still an error.
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, TypeAlias
 
-from kschedx.api.record import Record, field
-from kschedx.api.similar import closest_names
-from kschedx.api.words import agree
+from kschedx.base.record import Record, field
+from kschedx.base.similar import closest_names
+from kschedx.base.words import agree
 from kschedx.ecosystem.schedulers import KubeBased
 from kschedx.schedulers.shared.configuration import (
     Extender,

@@ -8,12 +8,12 @@ Differences: characters escaped with % in the URL of an EBS volume are not decod
 from collections.abc import Mapping
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Volume
-from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.selectors import IN, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeSpec
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, REGION, ZONE, ZONE_SEPARATOR
 
 MIGRATED_PLUGINS: Final = "storage.alpha.kubernetes.io/migrated-plugins"

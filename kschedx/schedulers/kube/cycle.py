@@ -11,8 +11,8 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Final
 
 from kschedx.api.optional import DEVICE_CLASS
-from kschedx.api.record import replace
 from kschedx.api.release import Release
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

@@ -10,10 +10,10 @@ from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Final, Self
 
-from kschedx.api.overlay import changed_keys
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, replace
-from kschedx.api.work import Units, charge
+from kschedx.base.overlay import changed_keys
+from kschedx.base.record import Record, replace
+from kschedx.base.work import Units, charge
 from kschedx.cluster.affinity import AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node

@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Final
 
 from kschedx.api.optional import DEVICE_CLASS, IMPLICIT_PREFIX
-from kschedx.api.record import Record
 from kschedx.api.release import Release
+from kschedx.base.record import Record
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.views import ClusterView
 

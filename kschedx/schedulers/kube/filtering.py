@@ -13,8 +13,8 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, Any
 
 from kschedx.api.quantity import wrap_int64
-from kschedx.api.record import replace
-from kschedx.api.work import Units, charge
+from kschedx.base.record import replace
+from kschedx.base.work import Units, charge
 from kschedx.cluster.indexes import PodsByNode
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

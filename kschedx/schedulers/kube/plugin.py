@@ -3,8 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, ClassVar, Self
 
-from kschedx.api.record import Record
 from kschedx.api.release import Release
+from kschedx.base.record import Record
 
 
 class KubePlugin(Record):

@@ -10,10 +10,10 @@ from itertools import filterfalse
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PREEMPT_NEVER
-from kschedx.api.work import Units, charge
+from kschedx.base.record import replace
+from kschedx.base.work import Units, charge
 from kschedx.cluster.budgets import by_namespace
 from kschedx.cluster.clock import start_seconds
 from kschedx.cluster.node_view import NodeView

@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.api.plugin_args import DefaultPreemptionArgs, read_args, unusable_args
-from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
+from kschedx.base.record import Record, field, replace
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.attempt import UNKNOWN_SCORING
 from kschedx.engine.plugin import FilterPlugin, PreEnqueuePlugin, Reads, ScorePlugin

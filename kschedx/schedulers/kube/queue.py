@@ -10,9 +10,9 @@ from collections.abc import Collection, Iterable
 from itertools import chain
 from typing import ClassVar, Final
 
-from kschedx.api.record import replace
 from kschedx.api.release import Release
-from kschedx.api.work import Units, charge
+from kschedx.base.record import replace
+from kschedx.base.work import Units, charge
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import NodeEvent, PodEvent, QueuedPod, Rank, Rejects, Seconds
 from kschedx.schedulers.kube.queueing_hints import (

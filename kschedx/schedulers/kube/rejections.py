@@ -8,9 +8,9 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Mapping, S
 from functools import lru_cache
 from typing import Final
 
-from kschedx.api.overlay import changed_keys
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.work import Units, charge
+from kschedx.base.overlay import changed_keys
+from kschedx.base.work import Units, charge
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

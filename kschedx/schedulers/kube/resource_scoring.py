@@ -17,8 +17,8 @@ from kschedx.api.plugin_args import (
     unusable_args,
 )
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import Record
 from kschedx.api.release import Release
+from kschedx.base.record import Record
 from kschedx.cluster.accounting import SCORING_DEFAULTS, is_scalar, is_tracked, pod_requests
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

@@ -6,7 +6,7 @@ Differences: if several nodes have the best score, all are reported; upstream ta
 
 from collections.abc import Mapping, Sequence
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

@@ -12,9 +12,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Final, NamedTuple
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.numbers import MAX_INT64
-from kschedx.api.record import Record
 from kschedx.api.scheduler_policy import (
     ExtenderConfig,
     PredicatePolicy,
@@ -23,7 +21,9 @@ from kschedx.api.scheduler_policy import (
     read_policy,
     unusable_policy,
 )
-from kschedx.api.similar import closest_names
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
+from kschedx.base.similar import closest_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.engine.plugin import FilterPlugin
 from kschedx.schedulers.legacy.predicates.claims import CheckVolumeBinding

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.budgets import by_namespace
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

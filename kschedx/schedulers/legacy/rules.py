@@ -7,7 +7,7 @@ scheduler says nothing about the nodes.
 
 from collections.abc import Collection, Iterable
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.indexes import PodsByNode
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.record import Record
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
 
 
 class UnreadableError(Exception):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Generic, NamedTuple, TypeVar
 
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.cluster.affinity import AffinityTerm
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod

@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable
 from operator import itemgetter
 from typing import ClassVar, Final
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.queue import (
     NodeEvent,

@@ -7,7 +7,7 @@ Differences: none.
 
 from typing import Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 
 MAX_UTILIZATION: Final = 100
 

@@ -10,8 +10,8 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
-from kschedx.api.record import Record, field, replace
 from kschedx.api.volcano import PodGroupCondition, PodGroupStatus
+from kschedx.base.record import Record, field, replace
 from kschedx.schedulers.volcano.jobs import (
     COMPLETED,
     HOLDING,

@@ -10,12 +10,12 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from kschedx.api.core import ConfigMap
-from kschedx.api.errors import KschedxError
 from kschedx.api.optional import VOLCANO_MAP
-from kschedx.api.record import Record, field
 from kschedx.api.release import parse_release
-from kschedx.api.similar import closest_names, did_you_mean
 from kschedx.api.volcano import ACTIONS, PLUGINS
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, field
+from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.schedulers.shared.configuration import (
     UnreadableError,
     as_mapping,

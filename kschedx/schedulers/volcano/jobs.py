@@ -10,9 +10,9 @@ from collections.abc import Iterable, Mapping
 from typing import Final
 
 from kschedx.api.pod import FAILED, SUCCEEDED
-from kschedx.api.record import Record
 from kschedx.api.scheduling import PREEMPT_NEVER
 from kschedx.api.volcano import GROUP_ANNOTATION, TASK_ANNOTATION, PodGroup
+from kschedx.base.record import Record
 from kschedx.cluster.accounting import pod_requests
 from kschedx.cluster.pod_view import PodView
 from kschedx.schedulers.volcano.resources import Resources

@@ -4,8 +4,8 @@ from collections import Counter
 from collections.abc import Iterator
 
 from kschedx.api.quantity import amount
-from kschedx.api.record import replace
 from kschedx.api.volcano import Queue
+from kschedx.base.record import replace
 from kschedx.engine.batch import Batch, BatchEviction, Group, GroupMember, QueueState
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.never_tried import SchedulingGated

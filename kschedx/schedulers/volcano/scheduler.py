@@ -7,11 +7,11 @@ Differences: gangpreempt and gangreclaim are not modelled.
 from collections.abc import Callable, Mapping, Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.optional import VOLCANO
-from kschedx.api.record import Record, replace
 from kschedx.api.volcano import PodGroup
-from kschedx.api.words import OnProgress, no_progress
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

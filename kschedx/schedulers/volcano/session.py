@@ -12,8 +12,8 @@ from typing import Any, Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.volcano import Queue
-from kschedx.api.words import OnProgress, no_progress
-from kschedx.api.work import Units, charge
+from kschedx.base.words import OnProgress, no_progress
+from kschedx.base.work import Units, charge
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, FilterResult
 from kschedx.engine.traces import Verdict

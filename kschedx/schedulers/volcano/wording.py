@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping
 from typing import Self
 
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.engine.causes.room import TooManyPods
 from kschedx.engine.traces import NodeTrace, Verdict
 from kschedx.schedulers.kube.wording import texts_of

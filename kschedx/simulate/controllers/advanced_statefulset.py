@@ -8,9 +8,9 @@ Differences: reserveOrdinals and a priorityStrategy are not checked; scaleStrate
 from collections.abc import Iterator, Sequence
 from typing import ClassVar
 
-from kschedx.api.record import replace
 from kschedx.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.api.workloads.kruise import PREPARING_DELETE
+from kschedx.base.record import replace
 from kschedx.ecosystem.pod_replacement import ADVANCED_STATEFUL_SET
 from kschedx.engine.causes.simulation import Unknown
 from kschedx.simulate.controllers.facts import OutsideWait

@@ -13,11 +13,11 @@ from typing import Final
 
 from kschedx.api.numbers import scaled_value
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.cloneset import CloneSet
 from kschedx.api.workloads.kruise import PREPARING_DELETE, PREPARING_UPDATE, REPLACES_EARLY_LABEL
 from kschedx.api.workloads.workload import REVISION_LABEL
+from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.engine.causes.simulation import Unknown

@@ -9,8 +9,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final, Generic, TypeVar, cast
 
 from kschedx.api.pod import PodTemplate
-from kschedx.api.record import Record
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.facts import Basis, OutsideWait, StrategyStep

@@ -13,10 +13,10 @@ from typing import ClassVar, Self
 
 from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.api.workloads.workload import REVISION_LABEL
+from kschedx.base.record import replace
 from kschedx.cluster.daemon_pods import DaemonNodes, all_tolerations, pin_to_node, target_node_of
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints

@@ -13,7 +13,7 @@ from collections.abc import Hashable, Iterable, Sequence
 from itertools import compress, islice
 from typing import Final, NamedTuple
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.accounting import Amounts
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity

@@ -11,10 +11,10 @@ from typing import Final
 
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import TEMPLATE_HASH_LABEL
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.revisions import without_hash

@@ -11,9 +11,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import Scalable
+from kschedx.base.record import replace
 from kschedx.cluster.budgets import BudgetIndex, Health, health
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.simulate.live_pod import LivePod

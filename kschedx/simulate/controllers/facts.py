@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from enum import StrEnum
 
-from kschedx.api.record import Record
-from kschedx.api.words import few_names
+from kschedx.base.record import Record
+from kschedx.base.words import few_names
 
 
 class StrategyStep(Record):

@@ -7,7 +7,6 @@ controller, since another kind's controller would give a confident wrong answer.
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, cast
 
-from kschedx.api.deferred import Deferred
 from kschedx.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.api.workloads.argo_rollout import ArgoRollout
 from kschedx.api.workloads.cloneset import CloneSet
@@ -19,6 +18,7 @@ from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.deferred import Deferred
 from kschedx.cluster.ownership import Owner
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.live_pod import LivePod

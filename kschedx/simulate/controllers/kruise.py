@@ -13,8 +13,6 @@ time.
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names
 from kschedx.api.workloads.advanced_statefulset import AdvancedStatefulSet
 from kschedx.api.workloads.cloneset import CloneSet
 from kschedx.api.workloads.kruise import (
@@ -29,6 +27,8 @@ from kschedx.api.workloads.kruise import (
     with_images_of,
 )
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, REVISION_LABEL, Workload
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names
 from kschedx.cluster.ownership import Owner
 from kschedx.engine.causes.simulation import Unknown
 from kschedx.simulate import kubelet

@@ -15,7 +15,6 @@ from typing import ClassVar, Final
 
 from kschedx.api.meta import LabelSelector, LabelSelectorRequirement
 from kschedx.api.pod import Affinity, Pod, PodAffinity, PodAffinityTerm, PodTemplate
-from kschedx.api.record import Record, replace
 from kschedx.api.volcano import GROUP_ANNOTATION
 from kschedx.api.workloads.leaderworkerset import (
     EXCLUSIVE_TOPOLOGY,
@@ -29,6 +28,7 @@ from kschedx.api.workloads.leaderworkerset import (
 )
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.strategy import RolloutLimits
+from kschedx.base.record import Record, replace
 from kschedx.cluster.ownership import Owner
 from kschedx.engine.causes.simulation import Unknown
 from kschedx.simulate.controllers.controller import (

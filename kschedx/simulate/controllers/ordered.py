@@ -12,14 +12,14 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import ClassVar, Final, TypeVar, cast
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import kind_name
 from kschedx.api.pod import Pod, PodSpec, PodStatus, PodTemplate
 from kschedx.api.quantity import CPU, MEMORY, milli
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.named_pod import NamedPod
 from kschedx.api.workloads.named_pods import NamedPods
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.cluster.operated.pod_requests import raised_limits
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.pod_replacement import UNLISTED, Guard, Replacement, Role, StuckPod

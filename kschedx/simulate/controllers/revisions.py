@@ -8,9 +8,9 @@ from collections.abc import Sequence
 from typing import Self, TypeVar
 
 from kschedx.api.pod import PodTemplate
-from kschedx.api.record import Record, field, replace
 from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.api.workloads.workload import Rollable
+from kschedx.base.record import Record, field, replace
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.templates import template_hash

@@ -8,11 +8,11 @@ Differences: a sync immediately sees the pods that it has created or deleted.
 from collections.abc import Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.workloads.statefulset import RECREATE_GATE, StatefulSet
 from kschedx.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.api.workloads.workload import REVISION_LABEL
+from kschedx.base.record import Record
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.quotas import claim_refusals
 from kschedx.engine.causes.simulation import Unknown

@@ -16,10 +16,10 @@ from typing import Final
 
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.pod import ClaimVolume, Pod, Volume
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.engine.causes.simulation import Unknown
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World

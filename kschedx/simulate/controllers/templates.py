@@ -6,12 +6,12 @@ Differences: hashes and generated names differ from upstream's.
 
 from collections.abc import Mapping
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.change import fingerprint
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import Pod, PodStatus, PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.caching import cached_for_last
+from kschedx.base.record import replace
 from kschedx.snapshot.kinds import BY_TYPE
 
 template_hash = cached_for_last(fingerprint)

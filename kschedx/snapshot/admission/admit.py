@@ -26,11 +26,11 @@ from kschedx.api.pod import (
 )
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import Quantity, nano
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.api.selectors import IN, NOT_IN
 from kschedx.api.storage import PersistentVolumeClaim, StorageClass
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.snapshot.admission.defaults import pod_defaults, with_pod_level_requests
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -7,15 +7,15 @@ then found by comparing the manifest with the previously applied one.
 
 from typing import Any, Final, cast
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
 from kschedx.api.quantity import canonical, nano
-from kschedx.api.record import Record, field, replace
 from kschedx.api.release import Release
-from kschedx.api.words import join_names
 from kschedx.api.workloads.kruise import IN_PLACE, IN_PLACE_FIELDS, UNSEEN_CHANGE
 from kschedx.api.workloads.workload import CHANGED_FIELDS, Workload
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, field, replace
+from kschedx.base.words import join_names
 from kschedx.ecosystem.deploy_tools import has_option
 from kschedx.snapshot.admission.defaults import apply_defaults
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners

@@ -30,7 +30,6 @@ from kschedx.api.pod import (
 )
 from kschedx.api.policy import LimitRange, LimitRangeItem
 from kschedx.api.quantity import CPU, HUGEPAGES, MEMORY, Quantity, nano
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.scheduling import PriorityClass
 from kschedx.api.storage import (
@@ -51,6 +50,7 @@ from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.api.workloads.statefulset import RollingUpdateStatefulSet, StatefulSet
 from kschedx.api.workloads.strategy import ROLLING_UPDATE
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.snapshot.kinds import ROLLED_OUT, WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
 

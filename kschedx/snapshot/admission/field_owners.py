@@ -11,7 +11,7 @@ import msgspec
 
 from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object, Struct
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.ecosystem.deploy_tools import (
     DEPLOY_TOOLS,
     EKS_MANAGER,

@@ -15,10 +15,10 @@ from typing import Any, Final, Self, TypeVar
 from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.revision import ControllerRevision
+from kschedx.base.record import Record
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import WITH_ORIGINAL
 from kschedx.snapshot.snapshot import Snapshot, with_annotation

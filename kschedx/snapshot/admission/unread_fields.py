@@ -5,7 +5,7 @@ from functools import cache
 from typing import Any, Final, TypeVar
 
 from kschedx.api.meta import Object
-from kschedx.api.words import few_names, printable
+from kschedx.base.words import few_names, printable
 from kschedx.snapshot.admission.pod_security import template_in, traits_in, with_traits
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.snapshot import with_annotation

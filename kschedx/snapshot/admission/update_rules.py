@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import Any, Final
 
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.snapshot.admission.merge import Value, differs
 from kschedx.snapshot.admission.stored_template import normalize_pod_spec
 from kschedx.snapshot.custom_resources import value_at

@@ -18,9 +18,9 @@ from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.release import Release
 from kschedx.api.validation import RECREATE_IT, InvalidField, Remedy
-from kschedx.api.words import join_names
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.base.words import join_names
 from kschedx.snapshot.admission.apply import Applier, Update
 from kschedx.snapshot.admission.merge import Value
 from kschedx.snapshot.admission.stored_template import normalize_spec

@@ -13,8 +13,8 @@ import zlib
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Final
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.quantity import show_bytes
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.limits import MAX_FILES, SKIPPED_FACTOR, Limit
 
 if TYPE_CHECKING:

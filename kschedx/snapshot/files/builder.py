@@ -9,14 +9,14 @@ from typing import Any, ClassVar, Final
 import msgspec
 from msgspec import Raw, ValidationError
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import DEFAULT_NAMESPACE, Object, ObjectMeta
 from kschedx.api.node import Node
 from kschedx.api.optional import KUEUE_WORKLOAD
 from kschedx.api.other_object import OtherObject
-from kschedx.api.record import replace
-from kschedx.api.words import format_count, join_names, printable
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
+from kschedx.base.words import format_count, join_names, printable
 from kschedx.snapshot import kinds
 from kschedx.snapshot.custom_resources import CustomResource, value_at
 from kschedx.snapshot.events import with_relevant_events

@@ -4,7 +4,7 @@ from base64 import b64encode
 from typing import Any, Final, Self
 
 from kschedx.api.meta import Object, ObjectMeta
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.snapshot.admission.field_owners import LAST_APPLIED
 from kschedx.snapshot.custom_resources import value_at

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 from pathlib import PurePosixPath
 from typing import Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.snapshot import kinds
 from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.snapshot import VERSION

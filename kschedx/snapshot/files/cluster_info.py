@@ -3,9 +3,9 @@
 from collections.abc import Sequence
 from typing import Any, Final
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Source

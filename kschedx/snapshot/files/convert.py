@@ -14,7 +14,7 @@ import msgspec.inspect as types
 from kschedx.api.meta import Struct
 from kschedx.api.numbers import MAX_INT32
 from kschedx.api.quantity import is_quantity
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 
 T = TypeVar("T", bound=Struct)
 

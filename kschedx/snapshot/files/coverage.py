@@ -8,11 +8,11 @@ from kschedx.api.karpenter import NodePool
 from kschedx.api.node import Node
 from kschedx.api.optional import RESOURCE_CLAIM
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import agree, format_count, join_names
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.base.record import replace
+from kschedx.base.words import agree, format_count, join_names
 from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.snapshot.kinds import DEVICE_KINDS
 from kschedx.snapshot.snapshot import Snapshot

@@ -23,10 +23,10 @@ from typing import Any, Final, Literal
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Object
-from kschedx.api.record import replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.snapshot.files.archives import GZIP_MAGIC
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.cluster_info import (

@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 
 DATA: Final = lazy_compile(rb'(?:\s|#[^\n]*\n|---)*+(?:apiVersion:|kind:|items:|\{|\[\s*[{\]"])')
 """Pattern of the start of YAML or JSON."""

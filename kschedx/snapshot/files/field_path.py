@@ -1,7 +1,7 @@
 """Types that describe where a field is in a manifest, and how it is written there."""
 
-from kschedx.api.published import Hidden
-from kschedx.api.record import Record
+from kschedx.base.published import Hidden
+from kschedx.base.record import Record
 from kschedx.snapshot.snapshot import Source
 
 

@@ -14,8 +14,8 @@ from typing import Final, NamedTuple
 
 import yaml
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record, cached_property
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property
 from kschedx.snapshot.files.field_path import Address, FieldPath, ManifestField, Where
 from kschedx.snapshot.files.yaml_values import LOADER
 from kschedx.snapshot.snapshot import Source

@@ -11,8 +11,8 @@ from typing import Final
 
 from kschedx.api.meta import Object
 from kschedx.api.numbers import parse_integer
-from kschedx.api.record import Record
 from kschedx.api.workloads.workload import runs_to_completion
+from kschedx.base.record import Record
 from kschedx.ecosystem.deploy_tools import (
     ARGO_CD,
     ARGO_CD_HOOK,

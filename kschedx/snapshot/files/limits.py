@@ -4,8 +4,8 @@ import gzip
 import io
 from typing import IO, Final
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.quantity import show_bytes
+from kschedx.base.errors import KschedxError
 
 DEFAULT_MAX_BYTES: Final = 1 << 30
 """Default input size limit. It allows about 250,000 pods and fits in a CI runner's memory."""

@@ -3,12 +3,12 @@
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.release import Release
-from kschedx.api.similar import closest_names, did_you_mean
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.snapshot.admission.admit import with_admission
 from kschedx.snapshot.admission.defaults import with_defaults
 from kschedx.snapshot.bare_names import full_name

@@ -12,21 +12,21 @@ from typing import TYPE_CHECKING, Any, Final
 import msgspec
 
 from kschedx.api.core import ServiceAccount
-from kschedx.api.errors import KschedxError
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.lease import Lease
 from kschedx.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.api.optional import QUEUE_LABEL, VOLCANO_JOB
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record, cached_property, field, replace
-from kschedx.api.similar import meant_name
 from kschedx.api.webhooks import MutatingWebhookConfiguration, ValidatingWebhookConfiguration
-from kschedx.api.words import format_count, join_names, printable
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import PodOwner, Workload
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property, field, replace
+from kschedx.base.similar import meant_name
+from kschedx.base.words import format_count, join_names, printable
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.snapshot.admission.unread_fields import with_unknown_fields, with_unread_fields
 from kschedx.snapshot.custom_resources import CustomResource

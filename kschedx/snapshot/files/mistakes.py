@@ -2,7 +2,7 @@
 
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 
 _TABLE: Final = lazy_compile(r"(NAMESPACE +)?NAME +[A-Z(][A-Z() -]*$")
 _KUBECTL_ERROR: Final = lazy_compile(

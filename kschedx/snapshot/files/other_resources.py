@@ -4,7 +4,7 @@ from typing import Any, Final, Self
 
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.numbers import parse_integer
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.ecosystem.custom_resources import RENDERERS, makes_pods, text_at
 from kschedx.ecosystem.replica_scalers import KEDA, scaler_behind
 from kschedx.snapshot.custom_resources import value_at

@@ -10,7 +10,7 @@ from typing import Final, Generic, TypeVar
 
 import msgspec
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 
 PART_BYTES: Final = 4 << 20
 _MAX_ITEM_BYTES: Final = 4 * PART_BYTES

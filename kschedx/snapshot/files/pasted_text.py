@@ -5,10 +5,10 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.quantity import show_bytes
-from kschedx.api.record import replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.decode import read_document
 from kschedx.snapshot.files.fences import DATA, inside_only_fence

@@ -15,11 +15,11 @@ from typing import IO, Final
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node, short_name
-from kschedx.api.record import replace
 from kschedx.api.storage import StorageClass
-from kschedx.api.words import visible_json
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import visible_json
 from kschedx.snapshot import kinds
 from kschedx.snapshot.allow_list import Rewriter, Text, apply_allow_list, keep_messages
 from kschedx.snapshot.files import tables

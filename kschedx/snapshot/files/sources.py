@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Final
 
-from kschedx.api.errors import KschedxError, UsageError
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.snapshot.files import archives, bundles
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
 

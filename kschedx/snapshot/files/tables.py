@@ -14,11 +14,11 @@ from typing import Annotated, Any, Final, get_args, get_origin
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object, Struct
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.words import printable
+from kschedx.base.errors import KschedxError
+from kschedx.base.words import printable
 from kschedx.snapshot.files.limits import BYTES_PER_VALUE, Limit
 from kschedx.snapshot.kinds import BY_TYPE, Kind
 

@@ -7,8 +7,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from posixpath import join, normpath
 from typing import Any, Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.snapshot.files.sources import KUSTOMIZATION as KUSTOMIZATION_FILE
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.snapshot import Source

@@ -12,8 +12,8 @@ from collections.abc import Callable
 from functools import cache, lru_cache
 from typing import Any, Final
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.snapshot.files.yaml_values import MAX_DEPTH, YamlDocument, parse_fragment, resolve
 
 _HEAD: Final = b"apiVersion: v1\nitems:\n"

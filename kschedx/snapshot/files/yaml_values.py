@@ -17,9 +17,9 @@ from typing import Any, Final
 
 import yaml
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS, Written, usual_text
 from kschedx.snapshot.files.sources import documents as source_documents
 

@@ -8,8 +8,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.record import Record, cached_property, replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.snapshot.live.client import Cluster
 from kschedx.snapshot.live.credentials import Login
 from kschedx.snapshot.live.kubeconfig import (

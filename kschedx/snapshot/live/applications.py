@@ -1,7 +1,7 @@
 """Reads from a live cluster whether its GitOps applications undo patches."""
 
 from kschedx.api.other_object import GenericStatus, OtherObject
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.ecosystem.drift import DRIFT_RULES
 from kschedx.snapshot.live.lister import Lister
 from kschedx.snapshot.snapshot import Snapshot

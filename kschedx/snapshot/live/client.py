@@ -22,9 +22,9 @@ from typing import TYPE_CHECKING, Any, Final
 from urllib.parse import SplitResult, unquote, urljoin, urlsplit
 
 from kschedx import __version__
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.snapshot.files.parts import PART_BYTES
 from kschedx.snapshot.live.credentials import Login
 from kschedx.snapshot.live.kubeconfig import ResolvedContext, Server

@@ -14,8 +14,8 @@ from pathlib import Path
 from typing import Final, NoReturn
 from urllib.parse import quote
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.record import Record
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
 from kschedx.snapshot.live.kubeconfig import ExecConfig, ResolvedContext, User
 from kschedx.snapshot.live.kuberc import require_allowed
 from kschedx.snapshot.live.plugin import PluginError, run_plugin

@@ -13,9 +13,9 @@ from typing import Any, Final, TypeVar
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Struct
-from kschedx.api.record import Record, replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
 from kschedx.snapshot.files.convert import WrongTypeError, convert
 from kschedx.snapshot.files.sources import in_utf_8
 from kschedx.snapshot.files.yaml_values import documents

@@ -10,8 +10,8 @@ import shutil
 from pathlib import Path
 from typing import Final
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Struct
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.convert import WrongTypeError, convert
 from kschedx.snapshot.files.sources import in_utf_8
 from kschedx.snapshot.files.yaml_values import documents

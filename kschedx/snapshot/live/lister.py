@@ -35,7 +35,6 @@ from urllib.parse import urlencode
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.event import Event
 from kschedx.api.lease import NODE_LEASES, Lease
 from kschedx.api.meta import Object
@@ -43,8 +42,9 @@ from kschedx.api.node import Node
 from kschedx.api.optional import DEVICE_TAINT_RULE
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
-from kschedx.api.words import OnProgress, no_progress
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.snapshot import kinds
 from kschedx.snapshot.files.old_versions import is_old
 from kschedx.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts

@@ -31,7 +31,6 @@ from itertools import chain
 from typing import Final, NamedTuple
 
 from kschedx.api.core import Namespace
-from kschedx.api.errors import RIGHTS_HINT
 from kschedx.api.event import Event
 from kschedx.api.lease import NODE_LEASES, Lease
 from kschedx.api.meta import Object
@@ -39,11 +38,12 @@ from kschedx.api.node import Node
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import MIRROR, Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import join_names
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.job import CronJob
+from kschedx.base.errors import RIGHTS_HINT
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
 from kschedx.snapshot.bare_names import BARE_KINDS, full_names
 from kschedx.snapshot.events import (
     FAILED_CREATE,

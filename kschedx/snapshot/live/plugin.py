@@ -21,9 +21,9 @@ from typing import IO, Any, Final
 
 import msgspec
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.meta import Struct
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.snapshot.files.yaml_values import documents
 from kschedx.snapshot.live.kubeconfig import ExecConfig, Server
 

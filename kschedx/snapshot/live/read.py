@@ -18,8 +18,6 @@ from typing import Final
 
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.core import ConfigMap
-from kschedx.api.deferred import DeferredClass
-from kschedx.api.errors import RIGHTS_HINT, KschedxError
 from kschedx.api.event import Event
 from kschedx.api.lease import Lease
 from kschedx.api.meta import Object
@@ -27,10 +25,12 @@ from kschedx.api.node import Node
 from kschedx.api.optional import CLUSTER_QUEUE, KUEUE_MAP, QUEUE, VOLCANO_MAP
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
-from kschedx.api.record import replace
 from kschedx.api.scheduling import KubePodGroup, KubeWorkload
-from kschedx.api.words import OnProgress, no_progress
 from kschedx.api.workloads.job import CronJob
+from kschedx.base.deferred import DeferredClass
+from kschedx.base.errors import RIGHTS_HINT, KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import OnProgress, no_progress
 from kschedx.snapshot import kinds
 from kschedx.snapshot.live.applications import with_applications
 from kschedx.snapshot.live.lister import (

@@ -12,15 +12,15 @@ from datetime import datetime
 from itertools import starmap
 from typing import Final
 
-from kschedx.api.credentials import without_credentials
-from kschedx.api.errors import KschedxError
 from kschedx.api.event import Event, EventSource
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.storage import ObjectReference
-from kschedx.api.words import few_names, format_count, join_names, printable, quoted
+from kschedx.base.credentials import without_credentials
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, format_count, join_names, printable, quoted
 from kschedx.snapshot import kinds
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.files.builder import SnapshotBuilder

@@ -5,7 +5,7 @@ from itertools import pairwise, takewhile
 from typing import Any, Final, NamedTuple, cast
 
 from kschedx.api.other_object import OtherObject
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.pasted.layouts import (

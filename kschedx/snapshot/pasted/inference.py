@@ -10,9 +10,9 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.node import TAINT_PREFIX
 from kschedx.api.pod import Pod, PodSpec
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.ecosystem.scheduler_advice import WAITS_FOR_CLAIM
 from kschedx.snapshot import kinds
 from kschedx.snapshot import unknown_fields as unknown

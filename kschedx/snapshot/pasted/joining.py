@@ -6,7 +6,7 @@ from typing import Final
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.snapshot import kinds
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.events import FAILED_CREATE

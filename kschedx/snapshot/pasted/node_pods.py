@@ -8,7 +8,7 @@ from typing import Final
 from kschedx.api.meta import Object, ObjectMeta
 from kschedx.api.pod import Container, Pod, PodSpec, PodStatus, ResourceRequirements
 from kschedx.api.quantity import amount, exact
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.pasted.described import Draft
 from kschedx.snapshot.pasted.layouts import ALLOCATED

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.api.record import Record, field, replace
+from kschedx.base.record import Record, field, replace
 from kschedx.snapshot.pasted import events, tables
 from kschedx.snapshot.pasted.commands import Command, is_typed, read_command
 from kschedx.snapshot.pasted.described import LOOSE, NO_EVENTS, PARENTS, SEAM, Draft, read_described

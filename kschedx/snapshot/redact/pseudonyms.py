@@ -8,9 +8,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final, Protocol
 
 from kschedx.api.label_syntax import has_value_shape, label_key_error, label_value_error
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import short_name
 from kschedx.api.numbers import parse_integer
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.snapshot.redact import public_words
 
 VALUE: Final = "value"

@@ -7,11 +7,11 @@ from typing import Final
 from kschedx.api.cluster_autoscaler import STATUS_MAP
 from kschedx.api.feature_gates import HISTORIES
 from kschedx.api.karpenter import READY_CONDITIONS, REGISTRATION_FAILED, REGISTRATION_HEALTHY
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.optional import KUEUE_GROUP, KUEUE_MAP, VOLCANO_MAP
 from kschedx.api.quantity import is_quantity
 from kschedx.api.vertical_autoscaler import VPA_WEBHOOK
 from kschedx.api.workloads import kruise, leaderworkerset
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.ecosystem.actors import ACTOR_KEYS
 from kschedx.ecosystem.deploy_tools import MARK_LABELS, MARK_WORDS
 from kschedx.ecosystem.event_phrases import EVENT_WORDS

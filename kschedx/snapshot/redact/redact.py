@@ -15,9 +15,7 @@ from typing import Any, Final
 import msgspec
 
 from kschedx.api.core import ConfigMap, ServiceAccount
-from kschedx.api.errors import EXIT_INTERNAL_ERROR, KschedxError
 from kschedx.api.label_syntax import label_key_error
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.lease import Lease
 from kschedx.api.meta import Object, StringMap
 from kschedx.api.node import Node
@@ -26,12 +24,14 @@ from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.policy import OF_STORAGE_CLASS
 from kschedx.api.quantity import HUGEPAGES, is_quantity
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.vertical_autoscaler import VpaUpdates
 from kschedx.api.volcano import TASK_ANNOTATION
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.errors import EXIT_INTERNAL_ERROR, KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.ecosystem.event_phrases import only_phrases
 from kschedx.ecosystem.node_groups import CREATOR_LABEL
 from kschedx.ecosystem.node_kinds import kind_labels

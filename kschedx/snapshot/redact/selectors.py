@@ -22,9 +22,9 @@ from kschedx.api.devices import (
     ResourceClaimTemplate,
     ResourceSlice,
 )
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import replace
 from kschedx.api.release import DEFAULT, NEWEST, parse_release
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.cel.errors import CelError
 from kschedx.cel.selector import CelSelector, compile_selector, to_selector_device
 from kschedx.snapshot.allow_list import Rewriter, Text

@@ -10,8 +10,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from posixpath import relpath
 from typing import Any, Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record, replace
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, replace
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.sources import ENCRYPTED, is_encrypted

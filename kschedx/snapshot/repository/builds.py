@@ -9,10 +9,10 @@ from functools import lru_cache
 from posixpath import normpath
 from typing import Any, Final, NamedTuple
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record, cached_property, field
 from kschedx.api.release import DEFAULT
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property, field
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.snapshot.admission.update_rules import served_kinds
 from kschedx.snapshot.files.sources import in_utf_8

@@ -16,8 +16,8 @@ from functools import lru_cache
 from posixpath import relpath
 from typing import Any, Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record, field
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, field
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.unrendered import CHART_FILE

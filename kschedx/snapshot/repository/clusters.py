@@ -8,9 +8,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from itertools import combinations
 from typing import Final
 
-from kschedx.api.errors import KschedxError, UsageError
-from kschedx.api.record import Record, replace
-from kschedx.api.words import join_names, printable
+from kschedx.base.errors import KschedxError, UsageError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import join_names, printable
 from kschedx.ecosystem.custom_resources import RENDERERS, makes_pods
 from kschedx.snapshot.files.manifests import (
     Manifests,

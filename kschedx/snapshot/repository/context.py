@@ -3,8 +3,8 @@
 from collections.abc import Callable, Collection
 from typing import Final
 
-from kschedx.api.record import Record
 from kschedx.api.release import Release
+from kschedx.base.record import Record
 from kschedx.snapshot.repository.builds import Item, Name
 from kschedx.snapshot.repository.downloads import Downloads
 from kschedx.snapshot.repository.git import repository_name

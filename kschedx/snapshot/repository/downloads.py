@@ -10,9 +10,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final, TypeVar
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 from kschedx.snapshot.files.save import write
 from kschedx.snapshot.repository.git import Commit, git
 from kschedx.snapshot.repository.masking import safe_message, secrets_in

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from posixpath import relpath
 from typing import Any, Final
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.ecosystem.deploy_tools import FLUX, FLUX_RELEASE, RELEASE_NAME
 from kschedx.snapshot.custom_resources import value_at

@@ -9,9 +9,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Final
 
-from kschedx.api.errors import KschedxError
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.words import printable
+from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.words import printable
 from kschedx.snapshot.repository.masking import safe_message
 from kschedx.snapshot.repository.problems import NotRenderedError, RenderError
 from kschedx.snapshot.repository.programs import ProgramError, find_program, run

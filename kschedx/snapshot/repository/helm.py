@@ -6,9 +6,9 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import replace
 from kschedx.api.release import Release
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
 from kschedx.snapshot.admission.update_rules import served_kinds
 from kschedx.snapshot.files.unrendered import CHART
 from kschedx.snapshot.repository.builds import Build, Item, first_mapping, items_in, merged

@@ -16,9 +16,9 @@ from posixpath import relpath
 from typing import Any, Final
 from urllib.parse import parse_qs
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import field
 from kschedx.api.release import Release
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import field
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.snapshot.files.sources import ENCRYPTED, is_encrypted
 from kschedx.snapshot.files.unrendered import KUSTOMIZATION_FILES

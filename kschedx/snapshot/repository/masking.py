@@ -3,8 +3,8 @@
 from collections.abc import Iterable
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.words import printable
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.words import printable
 
 _MAX_MESSAGE: Final = 240
 _MIN_SECRET: Final = 4

@@ -11,7 +11,7 @@ from itertools import chain, islice
 from typing import Any, Final
 
 from kschedx.api.json_patch import Operation, escape_key
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.ecosystem.chart_values import VALUE_KEYS
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.snapshot.files.field_path import Address

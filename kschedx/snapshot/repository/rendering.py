@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Final
 
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.snapshot.files.sources import ENCRYPTED
 from kschedx.snapshot.repository import argo_cd, flux
 from kschedx.snapshot.repository.builds import Build, Item, Name, Unreachable, mappings

@@ -7,10 +7,10 @@ from collections.abc import Iterable, Mapping, Sequence
 from functools import cache
 from pathlib import Path
 
-from kschedx.api.errors import UsageError
-from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
-from kschedx.api.words import printable
+from kschedx.base.errors import UsageError
+from kschedx.base.record import Record, replace
+from kschedx.base.words import printable
 from kschedx.snapshot.files.sources import Document, repository_around
 from kschedx.snapshot.files.unrendered import CHART
 from kschedx.snapshot.repository.builds import Item, Name, PlainFiles

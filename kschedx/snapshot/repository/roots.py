@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.ecosystem.deploy_tools import RELEASE_NAME
 from kschedx.snapshot.files.sources import MANIFEST_SUFFIXES, Document, is_encrypted

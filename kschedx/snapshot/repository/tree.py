@@ -12,7 +12,7 @@ from pathlib import Path
 from posixpath import dirname, join, normpath
 from typing import Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.snapshot.repository.problems import OutOfReachError, RenderError
 
 ROOT: Final = "."

@@ -9,8 +9,8 @@ from collections.abc import Callable, Mapping
 from fnmatch import fnmatchcase
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.api.record import Record
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
 
 _VARIABLE: Final = lazy_compile(
     r"\$\$|\$\{(?P<name>[A-Za-z_]\w*)(?P<rest>(?:[^{}\n]|\$\{[^{}\n]*\}){0,200})\}"

@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, Final
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.snapshot.files.field_path import Address
 from kschedx.snapshot.files.yaml_values import resolve

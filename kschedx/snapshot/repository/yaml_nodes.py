@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 
 import yaml
 
-from kschedx.api.lazy_regex import lazy_compile
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.snapshot.files.yaml_values import LOADER, MAX_DEPTH, resolve
 
 _LINE_START: Final = lazy_compile("\\A\ufeff?|\r\n|[\n\r\x85\u2028\u2029]|\\Z")

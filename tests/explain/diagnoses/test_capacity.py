@@ -9,11 +9,11 @@ import pytest
 from kschedx.api.event import Event
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.replicaset import ReplicaSet
-from kschedx.cluster.rows import Label
+from kschedx.base.record import replace
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.situation import Situation
+from kschedx.rows.row import Label
 from kschedx.snapshot.allow_list import apply_allow_list
 from tests.builders import budget, node, pod, replay, snapshot
 from tests.explain.cards import Values, parts_of

@@ -13,8 +13,8 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.event import Event
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.base.record import replace
 from kschedx.explain.explanation import Explanation
 from kschedx.snapshot.files.save import encode_snapshot, write
 from kschedx.snapshot.snapshot import Snapshot

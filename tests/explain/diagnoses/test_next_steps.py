@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.api.words import few_names
+from kschedx.base.words import few_names
 from kschedx.explain.explanation import Explanation
 from tests.builders import node, pod
 from tests.explain.diagnoses.test_usable_advice import advice, answer

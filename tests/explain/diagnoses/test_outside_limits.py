@@ -9,8 +9,8 @@ import pytest
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.base.record import replace
 from kschedx.ecosystem.event_phrases import only_phrases
 from tests.builders import node, pod
 from tests.device_builders import device_claim, device_class, gpus, wants

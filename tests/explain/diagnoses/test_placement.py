@@ -12,10 +12,10 @@ from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
 from kschedx.api.node import Node, Taint
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.scheduling import RuntimeClass
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.base.record import replace
 from kschedx.explain.explanation import Explanation
 from kschedx.explain.forecasts.outlook import STAYS
 from kschedx.fixes.edits.edit import Approach

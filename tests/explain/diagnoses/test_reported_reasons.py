@@ -9,9 +9,9 @@ import pytest
 from kschedx.api.event import Event
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.base.record import replace
 from kschedx.explain.explanation import Explanation
 from kschedx.fixes.commands import log_command
 from tests.builders import node, pod, replay, snapshot

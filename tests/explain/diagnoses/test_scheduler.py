@@ -7,8 +7,8 @@ import pytest
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.scheduling import KubePodGroup, KubeWorkload
+from kschedx.base.record import replace
 from kschedx.explain.explanation import Explanation
 from tests.builders import node, pod, replay, snapshot
 from tests.explain.cards import parts_of

@@ -7,11 +7,11 @@ import pytest
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.base.record import replace
+from kschedx.check.diagnosed_pod import DiagnosedPod
 from kschedx.cluster.events import Reported
 from kschedx.explain.explanation import Explanation
 from kschedx.fixes.edits.resources import largest_request
-from kschedx.gate.diagnosed_pod import DiagnosedPod
 from tests.builders import node, pod, replay, setup, snapshot
 from tests.explain.diagnoses.test_kubelet import (
     NO_IP,

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
-from kschedx.api.credentials import without_credentials
+from kschedx.base.credentials import without_credentials
 from tests.explain.leads.incidents import Raw, all_leads, diagnoses, event, made
 from tests.explain.leads.test_lead_laws import TIMESTAMP, asked_objects, cases, report_of
 from tests.screens import flat

@@ -19,8 +19,8 @@ import msgspec
 from kschedx.answers.setup import set_up
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.karpenter import InstanceType
-from kschedx.api.record import replace
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
+from kschedx.base.record import replace
 from kschedx.fixes.edits.autoscaler import NodePoolEdit
 from kschedx.schedulers.choice import SchedulerChoice
 from tests.judges.karpenter.generate.cluster import of_kind

@@ -18,7 +18,7 @@ from collections import Counter
 from pathlib import Path
 
 from kschedx.cli.main import run
-from tests.gate.sets import node
+from tests.check.sets import node
 from tests.judges.live.control_plane import MERGE, ControlPlane
 
 MODES = ("--client-side", "--server-side")

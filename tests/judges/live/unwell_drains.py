@@ -22,8 +22,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from kschedx.answers.drain import DrainPlan, simulate_drain
-from kschedx.api.record import replace
 from kschedx.api.release import parse_release
+from kschedx.base.record import replace
 from kschedx.reports.drain import DrainReport
 from tests.builders import setup
 from tests.conformance.drains import maintenance_of

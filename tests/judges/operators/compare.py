@@ -10,13 +10,13 @@ from typing import Final, NamedTuple
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.json_patch import as_document
 from kschedx.api.pod import Pod
+from kschedx.check.delivery import ManifestChange, plan_delivery
 from kschedx.cluster.references import ObjectIdentity
 from kschedx.ecosystem.operator_budgets import BUDGET_RULES
 from kschedx.ecosystem.operators import OWNER_KINDS, REPLICAS
 from kschedx.fixes.edits.drains import SetOperatorField
 from kschedx.fixes.edits.edit import PodEdit
 from kschedx.fixes.fix import Fix
-from kschedx.gate.delivery import ManifestChange, plan_delivery
 from kschedx.snapshot.files.manifests import Manifests, read_manifests
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import RELEASE, setup

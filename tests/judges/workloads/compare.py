@@ -15,13 +15,13 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.json_patch import as_document
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import nano
-from kschedx.api.record import replace
 from kschedx.api.release import Release, parse_release
 from kschedx.api.workloads.leaderworkerset import GROUP_KEY_LABEL, WORKER_INDEX_LABEL
+from kschedx.base.record import replace
+from kschedx.check.applied import apply
+from kschedx.check.delivery import ManifestChange, plan_delivery
 from kschedx.fixes.edits.edit import PodEdit
 from kschedx.fixes.fix import Fix
-from kschedx.gate.applied import apply
-from kschedx.gate.delivery import ManifestChange, plan_delivery
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.orders import Choices, explore
 from kschedx.snapshot.files.manifests import parse_manifests

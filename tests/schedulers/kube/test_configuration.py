@@ -2,7 +2,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.schedulers.kube.configuration import (
     API_VERSION,
     KIND,

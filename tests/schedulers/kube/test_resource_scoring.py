@@ -4,8 +4,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.plugin_args import UtilizationShapePoint
+from kschedx.base.errors import KschedxError
 from kschedx.schedulers.kube.resource_scoring import utilization_shape
 from kschedx.schedulers.shared.utilization import UtilizationShape
 

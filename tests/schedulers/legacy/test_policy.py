@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.schedulers.legacy.policy import DEFAULT_PRIORITIES, ResolvedPolicy, parse_policy
 from kschedx.schedulers.legacy.predicates.node_state import NodeLabelPresence
 from kschedx.schedulers.legacy.predicates.service_affinity import ServiceAffinity

@@ -11,14 +11,14 @@ from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.release import Release
+from kschedx.check.delivery import ManifestChange
 from kschedx.cluster.revisions import with_restart_annotation
-from kschedx.gate.delivery import ManifestChange
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
 from kschedx.schedulers.legacy.cycle import LegacyScheduler
 from kschedx.schedulers.legacy.unknown_fields import unknown_fields
 from tests.builders import node, pod, snapshot
-from tests.gate.sets import manifests, workload
+from tests.check.sets import manifests, workload
 from tests.simulate.clusters import cluster, stateful_set
 from tests.simulate.clusters import node as simulated_node
 from tests.simulate.clusters import workload as workload_in

@@ -16,11 +16,11 @@ import pytest
 from hypothesis import given, reject, settings
 from hypothesis import strategies as st
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files import archives
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
 from kschedx.snapshot.files.load import read_files

@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.decode import read_document
 from kschedx.snapshot.files.sources import Document

@@ -8,11 +8,11 @@ from typing import Any
 import pytest
 
 from kschedx.api.devices import ResourceClaim, ResourceSlice
-from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release, parse_release
 from kschedx.api.scheduling import PriorityClass
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.load import apply_what_if, read_files
 from kschedx.snapshot.files.sources import example_names
 from kschedx.snapshot.snapshot import Source

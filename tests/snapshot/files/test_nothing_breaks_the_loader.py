@@ -10,8 +10,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.release import Release
+from kschedx.base.errors import KschedxError
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.snapshot.kinds import ALL

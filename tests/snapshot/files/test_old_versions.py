@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from kschedx.api.devices import ResourceClaim, ResourceClaimTemplate, ResourceSlice
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
+from kschedx.base.errors import KschedxError
 from tests.loading import read_text
 
 DEVICES = {"driver": "gpu.example.com", "pool": {"name": "n1"}, "nodeName": "n1"}

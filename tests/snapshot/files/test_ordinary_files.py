@@ -6,8 +6,8 @@ import tarfile
 
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.manifests import parse_manifests
 from kschedx.snapshot.files.sources import Document

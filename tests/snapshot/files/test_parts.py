@@ -11,8 +11,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot import kinds
 from kschedx.snapshot.files import decode, parts
 from kschedx.snapshot.files.builder import SnapshotBuilder

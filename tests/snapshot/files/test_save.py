@@ -11,9 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
 from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.save import encode_snapshot, trim_snapshot, write
 from kschedx.snapshot.kinds import ADD_ONS

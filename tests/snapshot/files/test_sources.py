@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
 from kschedx.snapshot.files.sources import Document, documents, example_names
 

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 import yaml
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
+from kschedx.base.errors import KschedxError
 from kschedx.cli.main import run
 from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.save import encode_snapshot, with_short_digests, write

@@ -7,9 +7,9 @@ import yaml
 from hypothesis import given
 from hypothesis import strategies as st
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.deployment import Deployment
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.load import apply_what_if, read_files
 from kschedx.snapshot.files.manifests import read_manifests
 from kschedx.snapshot.snapshot import Snapshot

@@ -10,8 +10,8 @@ import yaml
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files import decode, yaml_values
 from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.yaml_dumps import parse_dump

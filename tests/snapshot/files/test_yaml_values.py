@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.snapshot.files.yaml_values import (
     MAX_DEPTH,

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.live import access
 from kschedx.snapshot.live.access import Access, ClusterOptions
 from kschedx.snapshot.live.kubeconfig import Overrides, User

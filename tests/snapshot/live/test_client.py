@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.snapshot.files.parts import PART_BYTES
 from kschedx.snapshot.live import client
 from kschedx.snapshot.live.access import Access, ClusterOptions, context_names

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
+from kschedx.base.errors import KschedxError
 from kschedx.cli.kubectl_options import KubectlOptions, overrides_of
 from kschedx.snapshot.live.credentials import Login
 from kschedx.snapshot.live.kubeconfig import (

@@ -12,12 +12,12 @@ import pytest
 
 from kschedx.api.core import ConfigMap
 from kschedx.api.devices import DeviceTaintRule, ResourceClaim
-from kschedx.api.errors import KschedxError
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.scheduling import KubePodGroup
 from kschedx.api.volcano import Queue
-from kschedx.api.words import OnProgress
+from kschedx.base.errors import KschedxError
+from kschedx.base.words import OnProgress
 from kschedx.snapshot.custom_resources import TYPES
 from kschedx.snapshot.files import parts
 from kschedx.snapshot.kinds import ALL, BY_TYPE, kind_of

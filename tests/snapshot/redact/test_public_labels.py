@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 import pytest
 
 from kschedx import ecosystem
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.operated.places import places_of
 from kschedx.cluster.operated.pod_sets import pod_set
 from kschedx.ecosystem.operator_pods import POD_RULES

@@ -7,15 +7,14 @@ from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, PODS, show_each
-from kschedx.api.record import Record, replace
 from kschedx.autoscalers.reasons import Why
 from kschedx.autoscalers.scale_up import Obstacle
+from kschedx.base.record import Record, replace
 from kschedx.cluster.events import events_of
 from kschedx.cluster.needs import GIVE_UP_SECONDS, Need, NeedKind
 from kschedx.cluster.node_kinds import has_addresses_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node, workload_kind
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.node_groups import KARPENTER
 from kschedx.ecosystem.node_kinds import MAX_PODS_IN_DEFAULT_RANGE, MORE_SLOTS
@@ -40,6 +39,7 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import NO_FIX, ManualStep, reading_step
 from kschedx.fixes.edits.node_groups import status_command
+from kschedx.rows.row import Label, Row
 from kschedx.simulate.outcome import StopCode
 
 _MIN_PODS: Final = 10

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from kschedx.api.quantity import amount
-from kschedx.api.words import join_names
+from kschedx.base.words import join_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.daemon_pods import why_excluded
 from kschedx.cluster.needs import Need, NeedKind

@@ -7,16 +7,15 @@ from typing import Final, Self
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.quantity import CPU, MEMORY, PODS, amount, exact, show
-from kschedx.api.round_amounts import round_amounts, round_up
 from kschedx.api.scheduling import PREEMPT_NEVER, PriorityClass
-from kschedx.api.words import MAX_NAMES_LISTED, agree, few_names, format_count, join_names
+from kschedx.base.words import MAX_NAMES_LISTED, agree, few_names, format_count, join_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import HOSTNAME, RequiredNodeAffinity, untolerated_taints
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.rows import Label, Row
+from kschedx.cluster.round_amounts import round_amounts, round_up
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.actors import known_actor
 from kschedx.ecosystem.node_kinds import GPU_MODEL_LABELS
@@ -46,6 +45,7 @@ from kschedx.fixes.diffs import field_diff
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.stopping import with_stop
+from kschedx.rows.row import Label, Row
 
 _MAX_HOLDERS: Final = 10
 """With more workloads that hold a resource, their names say nothing."""

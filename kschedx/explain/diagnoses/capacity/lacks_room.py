@@ -3,9 +3,8 @@
 from collections.abc import Iterable, Iterator
 
 from kschedx.api.quantity import PODS
-from kschedx.api.words import agree, all_nodes, few_names
+from kschedx.base.words import agree, all_nodes, few_names
 from kschedx.cluster.accounting import is_extended
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
 from kschedx.explain.autoscaling.refusal import refusal_clause
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -15,6 +14,7 @@ from kschedx.explain.rejections.funnel_rows import obstacle
 from kschedx.explain.rejections.node_rows import named_or_counted, node_rows, rejection_rows
 from kschedx.explain.resources.rows import room_rows
 from kschedx.explain.resources.shortage import Shortage
+from kschedx.rows.row import Label, Row
 
 
 def shortage_of(evidence: Evidence) -> Shortage:

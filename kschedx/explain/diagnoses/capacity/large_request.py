@@ -6,9 +6,9 @@ from typing import Final, Self
 
 from kschedx.api.pod import Pod, PodSpec
 from kschedx.api.quantity import CPU, MEMORY, PODS, amount, exact, show
-from kschedx.api.record import replace
 from kschedx.api.vertical_autoscaler import VpaUpdates, has_startup_boost
-from kschedx.api.words import agree, join_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, join_names
 from kschedx.cluster.operators import followers_of
 from kschedx.cluster.ownership import (
     pods_of,
@@ -16,7 +16,6 @@ from kschedx.cluster.ownership import (
     rollable_owner,
 )
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.injectors import amount_annotation
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.autoscaling.refusal import refusal_clause
@@ -50,6 +49,7 @@ from kschedx.fixes.edits.resources import (
     largest_request,
 )
 from kschedx.fixes.harm import refusal_of_memory
+from kschedx.rows.row import Label, Row
 
 _MIN_FACTOR_FOR_MISTAKE: Final = 4
 _MIN_NUMBER_FOR_MISTAKE: Final = 100

@@ -6,13 +6,12 @@ from typing import Final, Self
 
 from kschedx.api.optional import RESOURCE_SLICE
 from kschedx.api.quantity import PODS, amount, exact
-from kschedx.api.record import replace
-from kschedx.api.similar import closest_names, meant_name
-from kschedx.api.words import agree, few_names, join_names
+from kschedx.base.record import replace
+from kschedx.base.similar import closest_names, meant_name
+from kschedx.base.words import agree, few_names, join_names
 from kschedx.cluster.accounting import is_extended
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.actors import known_actor
 from kschedx.engine.causes.room import InsufficientResource
 from kschedx.explain.diagnoses.capacity.device_plugins import plugin_remarks
@@ -35,6 +34,7 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 
 
 class DevicesUnhealthy(Diagnosis):

@@ -4,11 +4,10 @@ from collections.abc import Iterator
 from typing import Final, Self
 
 from kschedx.api.devices import DeviceClass, ResourceClaim, ResourceClaimTemplate
-from kschedx.api.similar import closest_names, nearest_first
-from kschedx.api.words import few_names, noun_and_names
+from kschedx.base.similar import closest_names, nearest_first
+from kschedx.base.words import few_names, noun_and_names
 from kschedx.cluster.device_claims import device_claim_name
 from kschedx.cluster.needs import Need
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes import devices
 from kschedx.explain.diagnoses.common_steps import advise_waiting, edit_step, recreate_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -23,6 +22,7 @@ from kschedx.fixes.diffs import Diff, new_object
 from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 _ONE_DEVICE: Final = {
     "devices": {"requests": [{"name": "device", "exactly": {"deviceClassName": "DEVICE_CLASS"}}]}

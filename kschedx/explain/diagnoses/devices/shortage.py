@@ -4,13 +4,12 @@ from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.api.devices import DeviceClass
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.needs import Need, NeedKind
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes import devices
 from kschedx.engine.causes.device_findings import (
@@ -36,6 +35,7 @@ from kschedx.fixes.commands import kubectl
 from kschedx.fixes.diffs import Diff, diff_of, field_diff
 from kschedx.fixes.edits.edit import KUBELET, Approach
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 
 
 class DeviceShortage(Record):

@@ -6,13 +6,12 @@ from typing import Final, Self
 from kschedx.api.node import Node
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import MEMORY, amount
-from kschedx.api.record import replace
-from kschedx.api.words import capitalized
+from kschedx.base.record import replace
+from kschedx.base.words import capitalized
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.health import fault_of
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_kinds import is_one_computer
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.start_progress import StartProgress
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.kubelet import (
@@ -54,6 +53,7 @@ from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import AddNodeSelector
+from kschedx.rows.row import Label, Row
 
 
 def _pull_error(progress: StartProgress) -> Reported | None:
@@ -468,7 +468,7 @@ class InitContainerUnfinished(PlacedDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         fault = fault_of(evidence.pod, evidence.cluster) if self.restarts else None
         if fault is not None and fault.container:
-            yield fault.row(Label.REPORTED, fault.container)
+            yield Row.of(Label.REPORTED, fault.clause(fault.container))
         else:
             yield from time_on_node_rows(progress_of(evidence))
 

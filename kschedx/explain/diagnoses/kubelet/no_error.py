@@ -6,13 +6,12 @@ from typing import Final, Self
 from kschedx.api.event import Event
 from kschedx.api.node import NO_EXECUTE, Node
 from kschedx.api.pod import MIRROR
-from kschedx.api.record import replace
-from kschedx.api.similar import nearest_first
-from kschedx.api.words import format_count, join_names
+from kschedx.base.record import replace
+from kschedx.base.similar import nearest_first
+from kschedx.base.words import format_count, join_names
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.needs import AGENT_SECONDS, Need, NeedKind
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.taints import NOT_READY, UNREACHABLE
@@ -34,6 +33,7 @@ from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.placement import DropNodeName
+from kschedx.rows.row import Label, Row
 
 _REASONS: Final = {
     "Gone": "its node does not exist",
@@ -79,7 +79,10 @@ class OwnNodeDown(PlacedDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         view = evidence.cluster.nodes.get(self.node)
         if view is not None and (ready := condition_of(view.node, "Ready")) and ready.message:
-            yield Reported.of_condition(view.node, ready).row(evidence.cluster.calendar)
+            yield Row.of(
+                Label.REPORTED,
+                Reported.of_condition(view.node, ready).summary(evidence.cluster.calendar),
+            )
         if self.pinned and view is None and (nodes := evidence.cluster.nodes):
             yield Row(Label.FOUND, join_names(nearest_first(self.node, nodes)))
         if self.pinned:

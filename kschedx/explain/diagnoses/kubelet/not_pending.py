@@ -4,14 +4,13 @@ from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.record import replace
-from kschedx.api.words import agree, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, noun_and_names
 from kschedx.cluster.clock import CONTROLLER_SECONDS
 from kschedx.cluster.events import Reported
 from kschedx.cluster.health import fault_of
 from kschedx.cluster.needs import RETRY_SECONDS, Need
 from kschedx.cluster.ownership import is_one_per_node, template_of, template_owner
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.cluster.units import Unit
 from kschedx.ecosystem.kubelet import OUT_OF
@@ -26,6 +25,7 @@ from kschedx.fixes import checks
 from kschedx.fixes.commands import kubectl, log_command
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, no_fix_step, reading_step
+from kschedx.rows.row import Label, Row
 
 _SCHEDULER_CHECKS: Final = (OUT_OF, "NodeAffinity", "NodePorts", "TaintToleration")
 """Prefixes of those reasons of the kubelet to reject a pod that the scheduler checks too."""
@@ -108,7 +108,7 @@ class RejectedByKubelet(Diagnosis):
 def _status_row(evidence: Evidence) -> Row:
     status, origin = evidence.pod.status, Origin.of(evidence.pod, "status")
     report = Reported.of(status.reason or "Unknown", status.message, origin)
-    return report.row(evidence.cluster.calendar)
+    return Row.of(Label.REPORTED, report.summary(evidence.cluster.calendar))
 
 
 class Finished(Diagnosis):
@@ -207,7 +207,7 @@ class HasANode(Diagnosis):
         placement = evidence.placement
         if fault := fault_of(evidence.pod, evidence.cluster):
             subject = f"container {fault.container}" if fault.container else "the pod"
-            yield fault.row(Label.REPORTED, subject)
+            yield Row.of(Label.REPORTED, fault.clause(subject))
         if MIRROR in evidence.pod.metadata.annotations:
             yield Row(Label.FOUND, "a static pod, which the kubelet runs without the scheduler")
         elif placement is not None and placement.node_known and not placement.drift_unknown:

@@ -3,11 +3,10 @@
 from collections.abc import Iterable, Iterator, Set
 from typing import Any, ClassVar, Final, Self
 
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.clock import format_duration, format_roughly
 from kschedx.cluster.events import Reported, events_of
 from kschedx.cluster.needs import Need, NeedKind
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.start_progress import StartProgress
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.event_phrases import Meaning
@@ -20,6 +19,7 @@ from kschedx.fixes import checks
 from kschedx.fixes.checks import Check
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import NO_FIX, ManualStep
+from kschedx.rows.row import Label, Row
 
 SANDBOX_CREATED: Final = "the kubelet creates the sandbox at its next try"
 CONTAINER_STARTS: Final = "the container starts"
@@ -90,7 +90,7 @@ def failure_clause(failure: str, evidence: Evidence) -> str:
 
 def reported_row(evidence: Evidence) -> Row:
     """Return the row that quotes the pod's error."""
-    return symptom_of(evidence).row(evidence.cluster.calendar)
+    return Row.of(Label.REPORTED, symptom_of(evidence).summary(evidence.cluster.calendar))
 
 
 def time_on_node_rows(progress: StartProgress) -> Iterator[Row]:

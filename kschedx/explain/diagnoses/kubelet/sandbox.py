@@ -4,13 +4,12 @@ from collections.abc import Collection, Iterator
 from typing import Final, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import few_names, format_count, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, format_count, noun_and_names
 from kschedx.cluster.claims import bound_volumes, claim_name
 from kschedx.cluster.events import Reported
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import is_one_per_node, pods_in_namespace
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.start_progress import RepeatedClaim, StartProgress, unmounted_volumes
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.event_phrases import Meaning
@@ -40,6 +39,7 @@ from kschedx.fixes.commands import kubectl
 from kschedx.fixes.diffs import Diff, field_diff
 from kschedx.fixes.edits.edit import KUBELET, Approach
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 
 
 def _setback(progress: StartProgress, reasons: Collection[str]) -> Reported | None:

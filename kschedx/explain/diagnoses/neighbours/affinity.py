@@ -3,15 +3,14 @@
 from collections.abc import Iterator
 from typing import Final, Self
 
-from kschedx.api.published import Hidden
-from kschedx.api.similar import meant_name
-from kschedx.api.words import agree, as_sentence, few_names, join_names
+from kschedx.base.published import Hidden
+from kschedx.base.similar import meant_name
+from kschedx.base.words import agree, as_sentence, few_names, join_names
 from kschedx.cluster.node_kinds import has_addresses_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_selectors import PARTNER_REMEDIES
 from kschedx.engine.causes.neighbours import NoPodToBeNear
@@ -47,6 +46,7 @@ from kschedx.fixes.edits.corrections import CorrectValue, LookInNamespace
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.placement import DropPodAffinity, WidenPodAffinity
+from kschedx.rows.row import Label, Row
 
 
 class PartnerPending(Diagnosis):

@@ -5,9 +5,10 @@ from collections.abc import Iterator
 from typing import Final, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.selectors import Selector
-from kschedx.api.words import (
+from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL
+from kschedx.base.record import replace
+from kschedx.base.words import (
     MAX_NAMES_LISTED,
     agree,
     few_names,
@@ -15,10 +16,8 @@ from kschedx.api.words import (
     join_names,
     noun_and_names,
 )
-from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.service_pods import BUNDLED_SERVICES, K3S_SETTINGS, service_of
 from kschedx.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
@@ -49,6 +48,7 @@ from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import DropPodAffinity
 from kschedx.fixes.stopping import with_removal
+from kschedx.rows.row import Label, Row
 
 
 def _preferred_diff(evidence: Evidence) -> Diff:

@@ -5,19 +5,19 @@ from typing import Final, TypeVar
 
 from kschedx.api.pod import Pod
 from kschedx.api.selectors import DOES_NOT_EXIST, EXISTS, IN, NOTHING, Selector
-from kschedx.api.words import agree, format_count, noun_and_names
+from kschedx.base.words import agree, format_count, noun_and_names
 from kschedx.cluster.affinity import AffinityTerm
 from kschedx.cluster.names import BARE_POD, domain_word, workload_kind_and_name
 from kschedx.cluster.ownership import top_controller_of
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause
 from kschedx.explain.diagnoses.nodes.state import unavailable_nodes
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.funnel import NodeGroup, Stage, only_nodes
 from kschedx.explain.rejections.node_rows import named_or_counted
+from kschedx.rows.row import Label, Row
 
 C = TypeVar("C", bound=Cause)
 _MAX_WORKLOAD_ROWS: Final = 3

@@ -7,8 +7,8 @@ from typing import Final, Self
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.pod import Pod, TopologySpreadConstraint
 from kschedx.api.selectors import parse
-from kschedx.api.similar import meant_name
-from kschedx.api.words import (
+from kschedx.base.similar import meant_name
+from kschedx.base.words import (
     agree,
     few_names,
     format_count,
@@ -20,7 +20,6 @@ from kschedx.cluster.node_kinds import is_one_computer
 from kschedx.cluster.ownership import revision_label_of
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.pod_view import PodView
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_selectors import RENAMED_LABELS
 from kschedx.engine.causes.neighbours import AffinityLabelMissing, SkewTooLarge, SpreadLabelMissing
@@ -49,6 +48,7 @@ from kschedx.fixes.edits.corrections import CorrectValue
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import LowerMinDomains, is_hard
+from kschedx.rows.row import Label, Row
 
 
 class TopologyLabelMissing(Diagnosis):

@@ -6,10 +6,9 @@ from typing import Self
 from kschedx.api.json_patch import as_document
 from kschedx.api.pod_fields import RuleKind
 from kschedx.api.scheduling import RuntimeClass
-from kschedx.api.words import agree
+from kschedx.base.words import agree
 from kschedx.cluster.operated.pod_sets import REQUIRED
 from kschedx.cluster.ownership import controllers, is_one_per_node
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.template_differences import NODE_RULES
 from kschedx.engine.causes.placement import FailedRequirement
 from kschedx.explain.culprits import gets_further, without_selector
@@ -43,6 +42,7 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.edit import Approach, Edits, PodEdit
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import LabelNode
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 

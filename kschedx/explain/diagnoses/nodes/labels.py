@@ -8,18 +8,17 @@ from kschedx.api.meta import LabelSelector
 from kschedx.api.node import NO_SCHEDULE, Taint
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Pod, PodSpec
-from kschedx.api.record import Record
 from kschedx.api.selectors import IN, NodeSelectorRequirement, Requirement, SelectorError, parse
-from kschedx.api.similar import closest_names, meant_name, nearest_first
 from kschedx.api.storage import PersistentVolume
-from kschedx.api.words import agree, few_names, join_all, join_names
 from kschedx.api.workloads.deployment import Deployment
+from kschedx.base.record import Record
+from kschedx.base.similar import closest_names, meant_name, nearest_first
+from kschedx.base.words import agree, few_names, join_all, join_names
 from kschedx.cluster.names import workload_kind_and_name
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.operators import operator_of_pod
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import HOSTNAME, REGION, ZONE
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Statement
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_selectors import RENAMED_LABELS
@@ -53,6 +52,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import LabelNode
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.stopping import with_removal
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.kinds import WORKLOADS
 
 

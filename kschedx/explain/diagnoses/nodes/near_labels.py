@@ -2,7 +2,7 @@
 
 from kschedx.api.karpenter import NodePool
 from kschedx.api.pod import Pod
-from kschedx.api.similar import meant_name, near_names
+from kschedx.base.similar import meant_name, near_names
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.views import ClusterView

@@ -5,8 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.api.node import NO_NETWORK_PLUGIN, Node, NodeCondition
-from kschedx.api.words import agree, all_nodes, few_names
-from kschedx.cluster.rows import Row
+from kschedx.base.words import agree, all_nodes, few_names
 from kschedx.ecosystem.taints import LEAVING, NOT_READY, TROUBLES, is_startup_taint
 from kschedx.engine.causes.claims import VolumeOutOfReach
 from kschedx.engine.causes.placement import UntoleratedTaint
@@ -18,6 +17,7 @@ from kschedx.explain.rejections.blockers import is_cordon
 from kschedx.explain.rejections.funnel import Stage, only_nodes, stage_of
 from kschedx.explain.rejections.node_rows import named_or_counted, node_rows
 from kschedx.explain.situation import Situation
+from kschedx.rows.row import Row
 
 
 def all_left(evidence: Evidence) -> str:

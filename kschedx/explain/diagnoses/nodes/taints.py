@@ -7,12 +7,11 @@ from typing import Final, Self
 from kschedx.api.node import Taint
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY
-from kschedx.api.similar import meant_name
-from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.base.similar import meant_name
+from kschedx.base.words import agree, few_names, format_count, join_names
 from kschedx.cluster.node_kinds import is_openshift
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_custom_workload, rollable_owner
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.node_kinds import RESTRICTIONS
 from kschedx.ecosystem.node_selectors import OPENSHIFT_MACHINES, OPENSHIFT_SCHEDULER
 from kschedx.ecosystem.taints import CONTROL_PLANE, FARGATE, FARGATE_OPT_OUT, purpose_of
@@ -40,6 +39,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import RemoveTaint
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.fargate import with_first_node_group, with_profile
+from kschedx.rows.row import Label, Row
 
 _MAX_TAINT_ROWS: Final = 3
 _EMPTY: Final = '""'

@@ -5,7 +5,7 @@ from typing import Final, Self
 
 from kschedx.api.node import Taint
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.published import Hidden
+from kschedx.base.published import Hidden
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.needs import AGENT_SECONDS, Need, NeedKind
@@ -16,7 +16,6 @@ from kschedx.cluster.node_kinds import (
 )
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.actors import known_actor
 from kschedx.ecosystem.scheduler_advice import INSTALL_NETWORK
 from kschedx.ecosystem.taints import (
@@ -50,6 +49,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.nodes import Uncordon
 from kschedx.fixes.edits.placement import AddToleration
 from kschedx.fixes.stopping import with_looser_budget
+from kschedx.rows.row import Label, Row
 
 
 class DrainHeldUp(NodeStateDiagnosis):

@@ -3,13 +3,12 @@
 from collections.abc import Iterator
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import MIRROR, Pod
-from kschedx.api.record import replace
-from kschedx.api.words import all_nodes, few_names
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
+from kschedx.base.words import all_nodes, few_names
 from kschedx.cluster.events import events_of
 from kschedx.cluster.needs import Need, NeedKind
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.event_phrases import KARPENTER_COMPONENTS
 from kschedx.ecosystem.node_kinds import MANAGED_LABELS
@@ -22,6 +21,7 @@ from kschedx.explain.situation import Situation
 from kschedx.fixes import checks
 from kschedx.fixes.commands import delete_command, log_command
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 
 NO_LEADER: Final = Row(Label.HARM, "no pod is scheduled until a scheduler leads again")
 _NODE_COUNTS: Final = lazy_compile(r"0/\d+ nodes are ")
@@ -127,7 +127,7 @@ def event_rows(evidence: Evidence) -> Iterator[Row]:
             and event.component not in KARPENTER_COMPONENTS
             and (is_verdict or is_its_own)
         ):
-            yield event.row(calendar)
+            yield Row.of(Label.REPORTED, event.summary(calendar))
             return
 
 

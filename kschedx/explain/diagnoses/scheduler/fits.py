@@ -5,15 +5,14 @@ from collections.abc import Iterator
 from typing import Final, Self
 
 from kschedx.api.event import Event
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.storage import SELECTED_NODE
-from kschedx.api.words import few_names, format_count
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, format_count
 from kschedx.cluster.clock import format_age
 from kschedx.cluster.events import events_of, latest_event
 from kschedx.cluster.needs import GIVE_UP_SECONDS, RETRY_SECONDS, SCHEDULER_SECONDS, Need
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.schedulers import DEFAULT_NAME
 from kschedx.explain.diagnoses.common_steps import events_step, recreate_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -38,6 +37,7 @@ from kschedx.explain.reported.recorded import quoted_reason, recorded_message
 from kschedx.explain.situation import Situation
 from kschedx.fixes import checks
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 _ERROR: Final = lazy_compile(r'Binding rejected|running \w+ plugin "|(Get|Post|Put|Patch) "http')
 """Matches the start of an error.

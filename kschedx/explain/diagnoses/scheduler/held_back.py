@@ -5,7 +5,7 @@ from functools import partial
 from typing import Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.words import (
+from kschedx.base.words import (
     agree,
     few_names,
     format_count,
@@ -16,7 +16,6 @@ from kschedx.cluster.events import Reported
 from kschedx.cluster.kube_gangs import count_members, gang_of
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.gates import Gate, known_gate
 from kschedx.engine.causes.never_tried import SchedulingGated
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -33,6 +32,7 @@ from kschedx.fixes.commands import kubectl
 from kschedx.fixes.diffs import field_diff
 from kschedx.fixes.edits.edit import Approach, Edit
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 
 
 class Gated(Diagnosis):

@@ -5,12 +5,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, format_count
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.events import events_of
 from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.placement import HOSTNAME
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.actors import known_actor
 from kschedx.ecosystem.event_phrases import NOMINATED
 from kschedx.ecosystem.scheduler_advice import (
@@ -24,6 +23,7 @@ from kschedx.explain.evidence import Evidence
 from kschedx.explain.reported.recorded import recorded_message
 from kschedx.fixes import checks
 from kschedx.fixes.edits.manual import reading_step
+from kschedx.rows.row import Label, Row
 
 _STATIC_POD: Final = "kube-apiserver-"
 """The start of the name of a pod which shows that its owner has set the cluster up by hand."""
@@ -66,7 +66,7 @@ def nodes_in_vain(evidence: Evidence) -> Iterator[ShownState]:
     rows = [Row(Label.AUTOSCALER, f"has nominated {few_names(nominees)}", source=events[0].source)]
     failures = events_of(evidence.snapshot, pod, "FailedScheduling")
     troubled = (event for event in failures[1:] if re.search(TROUBLE_REASON, event.text))
-    rows += [event.row(calendar) for event in troubled][:1]
+    rows += [Row.of(Label.REPORTED, event.summary(calendar)) for event in troubled][:1]
     step = reading_step("Find out why the new nodes do not take the pod, or go away again")
     check = checks.get("nodeclaims,nodes", look_for="new ones that are not Ready, or are replaced")
     nodes = format_count(len(nominees), "node")

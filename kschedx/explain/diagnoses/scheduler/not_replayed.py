@@ -7,11 +7,10 @@ from typing import Final, Self
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import PODS
-from kschedx.api.words import few_names, join_names, noun_and_names
+from kschedx.base.words import few_names, join_names, noun_and_names
 from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.events import Reported, events_of
 from kschedx.cluster.host_ports import ports_overlap
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.cluster.units import Unit
 from kschedx.ecosystem.scheduler_advice import CACHE_REASON, CONTROL_PLANE_REASON, SELECTOR_REASON
@@ -48,6 +47,7 @@ from kschedx.explain.forecasts.outlook import Outlook
 from kschedx.explain.reported.recorded import RecordedMessage, recorded_message
 from kschedx.fixes import checks
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot import unknown_fields as unknown
 
 _MAX_REASONS: Final = 3
@@ -211,7 +211,7 @@ class FieldsNotRead(NotReplayed):
         if not (self.reasons or evidence.pod.spec.node_name or shown_state(evidence)):
             yield Row(Label.FOUND, "no message of a scheduler about it")
         if warning := _best_warning(evidence):
-            yield warning.row(evidence.cluster.calendar)
+            yield Row.of(Label.REPORTED, warning.summary(evidence.cluster.calendar))
         if (gap := evidence.gap) is not None:
             yield Row(Label.UNSURE, gap.consequence)
         if gap is not None and gap.obstacle:

@@ -5,17 +5,16 @@ from typing import Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU, MEMORY, amount
-from kschedx.api.record import replace
-from kschedx.api.similar import meant_name
 from kschedx.api.storage import PersistentVolumeClaim, StorageClass
-from kschedx.api.words import agree, capitalized, few_names, join_names
+from kschedx.base.record import replace
+from kschedx.base.similar import meant_name
+from kschedx.base.words import agree, capitalized, few_names, join_names
 from kschedx.cluster.claims import claim_name, class_of, volume_of
 from kschedx.cluster.events import Reported, events_of, latest_event
 from kschedx.cluster.needs import Need
 from kschedx.cluster.node_kinds import is_serverless
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.programs import programs_of
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.node_kinds import (
     BY_MEANING,
@@ -60,6 +59,7 @@ from kschedx.fixes.edits.edit import Approach, Edits, PodEdit
 from kschedx.fixes.edits.manual import NO_FIX, ManualStep, reading_step
 from kschedx.fixes.edits.placement import DropHostPort, LeaveHostNetwork
 from kschedx.fixes.fargate import with_first_node_group, with_profile
+from kschedx.rows.row import Label, Row
 
 
 class FargateRefuses(Diagnosis):
@@ -112,7 +112,7 @@ class FargateRefuses(Diagnosis):
         yield from (Row(Label.THEN, RESTRICTIONS[code].cause) for code in self.restrictions[1:3])
         refusal = _refusal(evidence)
         if refusal is not None and refusal.is_verbatim:
-            yield refusal.row(evidence.cluster.calendar)
+            yield Row.of(Label.REPORTED, refusal.summary(evidence.cluster.calendar))
 
     def outlook(self, evidence: Evidence) -> Outlook | None:
         return None if self.restrictions == ("other",) else STAYS

@@ -5,11 +5,10 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from kschedx.api.node import UNSCHEDULABLE
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, noun_and_names
 from kschedx.cluster.events import Reported
 from kschedx.cluster.placement import untolerated_taints
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.start_progress import node_readiness
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.scheduler_advice import OWN_NODES, against_taint, rank_of
@@ -18,6 +17,7 @@ from kschedx.explain.reported.recorded import recorded_message
 from kschedx.fixes import checks
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot import unknown_fields as unknown
 
 

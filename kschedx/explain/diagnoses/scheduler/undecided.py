@@ -11,9 +11,8 @@ from kschedx.api.optional import (
     RESOURCE_CLAIM_TEMPLATE,
     RESOURCE_SLICE,
 )
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, join_names, quoted
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, join_names, quoted
 from kschedx.engine.causes.cause import NOT_CHECKED, Cause, NotModelled, SnapshotLacks
 from kschedx.explain.diagnoses.common_steps import events_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -34,6 +33,7 @@ from kschedx.fixes.checks import Check
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, no_fix_step, saving_step
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.kinds import ALL
 
 _READ_TOGETHER: Final = tuple(

@@ -7,9 +7,8 @@ from typing import Final
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import PODS
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.claims import claim_name
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.scheduler_advice import (
     EXCLUDED,
     NOT_MEANT,
@@ -25,6 +24,7 @@ from kschedx.explain.reported.recorded import RecordedMessage, recorded_message
 from kschedx.fixes import checks
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.manual import ManualStep, reading_step, saving_step
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.kinds import ALL, find_kind
 from kschedx.snapshot.snapshot import Snapshot

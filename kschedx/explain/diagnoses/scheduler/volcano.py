@@ -4,10 +4,9 @@ from collections.abc import Iterable, Iterator
 from typing import Final, Self
 
 from kschedx.api.volcano import GROUP_ANNOTATION, PodGroup
-from kschedx.api.words import (
+from kschedx.base.words import (
     few_names,
 )
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes import queues
 from kschedx.engine.causes.cause import Cause
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -21,6 +20,7 @@ from kschedx.fixes.commands import kschedx
 from kschedx.fixes.diffs import new_object
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 
 _NO_NODE: Final = "a pod of its gang fits no node"
 

@@ -6,14 +6,13 @@ from typing import ClassVar, Final, Self, TypeVar
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import show_bytes
-from kschedx.api.record import Record
 from kschedx.api.selectors import IN
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import agree, few_names, format_count, join_all, noun_and_names
+from kschedx.base.record import Record
+from kschedx.base.words import agree, few_names, format_count, join_all, noun_and_names
 from kschedx.cluster.claims import claim_name, class_of, parse_terms, reaches, storage_bytes
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.storage_drivers import PER_NODE_SUFFIXES
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.claims import (
@@ -38,6 +37,7 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.claims import ProvideClaim, is_own_claim
 from kschedx.fixes.edits.edit import Approach, Edit
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import Snapshot
 
 C = TypeVar("C", bound=Cause)

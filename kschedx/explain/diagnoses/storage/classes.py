@@ -4,20 +4,19 @@ from collections.abc import Iterator
 from typing import Final, Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.similar import closest_names, meant_name, near_names, nearest_first
 from kschedx.api.storage import (
     WAIT_FOR_FIRST_CONSUMER,
     PersistentVolume,
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, capitalized, few_names, join_names, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.similar import closest_names, meant_name, near_names, nearest_first
+from kschedx.base.words import agree, capitalized, few_names, join_names, noun_and_names
 from kschedx.cluster.claims import class_of, volume_class
 from kschedx.cluster.clock import format_roughly
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.needs import Need
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.attempt import Attempt
 from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.causes.claims import ClaimNotBound, NoVolumeToBind, TopologyNotAllowed
@@ -73,6 +72,7 @@ from kschedx.fixes.edits.corrections import CorrectStorageClass
 from kschedx.fixes.edits.edit import Approach, Edits, Wording
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.recreation import copy_class_command
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 

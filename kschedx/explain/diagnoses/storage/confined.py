@@ -4,7 +4,6 @@ from collections.abc import Iterator, Sequence, Set
 from typing import Final, Self
 
 from kschedx.api.quantity import PODS
-from kschedx.api.record import replace
 from kschedx.api.storage import (
     IMMEDIATE,
     WAIT_FOR_FIRST_CONSUMER,
@@ -12,9 +11,9 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, all_nodes, join_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, all_nodes, join_names
 from kschedx.cluster.claims import class_of
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.taints import NOT_READY, UNREACHABLE
 from kschedx.engine.causes.claims import VolumeInOtherZone, VolumeOutOfReach
 from kschedx.engine.causes.neighbours import PodToBeApartFrom, RepelledByPod
@@ -44,6 +43,7 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.claims import RecreateClaim
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_GROUPS: Final = 2

@@ -6,12 +6,11 @@ from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.words import best_names, noun_and_names
+from kschedx.base.words import best_names, noun_and_names
 from kschedx.cluster.attachments import AttachedElsewhere, unattachable_nodes
 from kschedx.cluster.new_nodes import lasting_taints
 from kschedx.cluster.ownership import rollable_owner, template_owner
 from kschedx.cluster.placement import untolerated_taints
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.room import ClaimInUse, DiskInUse
 from kschedx.explain.diagnoses.common_steps import advise_waiting, with_out_of_service
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -32,6 +31,7 @@ from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import AddToleration, RunBeside
 from kschedx.fixes.stopping import with_replicas, with_stop
+from kschedx.rows.row import Label, Row
 
 _INTERRUPTS: Final = Row(Label.HARM, "stopping a pod interrupts its work")
 _ONE_REPLICA: Final = ManualStep(

@@ -5,10 +5,9 @@ from typing import Self
 
 from kschedx.api.quantity import STORAGE, exact, show_bytes, show_each
 from kschedx.api.storage import CSINode, PersistentVolumeClaim, StorageClass
-from kschedx.api.words import agree, few_names, format_count, join_names
+from kschedx.base.words import agree, few_names, format_count, join_names
 from kschedx.cluster.claims import bound_volumes
 from kschedx.cluster.needs import Need, NeedKind
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.claims import StorageExhausted
 from kschedx.engine.causes.room import DriverNotInstalled, VolumeLimitReached
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
@@ -34,6 +33,7 @@ from kschedx.fixes.commands import kubectl
 from kschedx.fixes.diffs import field_diff
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 
 
 class CapacityNotPublished(ClaimDiagnosis):

@@ -5,15 +5,14 @@ from operator import itemgetter
 from typing import Any
 
 from kschedx.api.quantity import STORAGE, show_each
-from kschedx.api.record import replace
 from kschedx.api.selectors import IN, parse
-from kschedx.api.similar import meant_name
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.api.words import few_names, join_names
+from kschedx.base.record import replace
+from kschedx.base.similar import meant_name
+from kschedx.base.words import few_names, join_names
 from kschedx.cluster.claims import affinity_of, class_of, reaches, storage_bytes, volume_class
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.placement import HOSTNAME
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.claims import NoVolumeToBind
 from kschedx.engine.causes.placement import FailedRequirement
 from kschedx.explain.diagnoses.common_steps import with_command
@@ -26,6 +25,7 @@ from kschedx.fixes.diffs import diff_of
 from kschedx.fixes.edits.claims import CorrectSelector, LabelVolume, ProvideClaim
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 Difference = tuple[str, dict[str, Any]]

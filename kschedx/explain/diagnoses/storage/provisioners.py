@@ -5,10 +5,8 @@ from typing import Final, Self
 
 from kschedx.api.event import Event
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import SelectorError
-from kschedx.api.similar import meant_name, nearest_first
 from kschedx.api.storage import (
     NO_PROVISIONER,
     PROVISIONED_BY,
@@ -19,12 +17,13 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import noun_and_names
+from kschedx.base.record import Record, replace
+from kschedx.base.similar import meant_name, nearest_first
+from kschedx.base.words import noun_and_names
 from kschedx.cluster.claims import MatchFinder, class_of
 from kschedx.cluster.events import Reported, latest_event
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.placement import BETA_ZONE, ZONE
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.actors import known_actor
 from kschedx.ecosystem.clouds import DRIVER_ADD_ONS, cloud_of
@@ -56,6 +55,7 @@ from kschedx.fixes.diffs import Diff, field_diff
 from kschedx.fixes.edits.corrections import CorrectStorageClass
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import NO_FIX, ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
@@ -273,7 +273,7 @@ class ProvisioningFailed(ClaimDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if failure := _failure(self.item(evidence), evidence):
-            yield failure.row(evidence.cluster.calendar)
+            yield Row.of(Label.REPORTED, failure.summary(evidence.cluster.calendar))
         else:
             gave_up = "the provisioner has given up on the node that the scheduler chose"
             yield Row(Label.REPORTED, gave_up, source=recorded_origin(evidence))

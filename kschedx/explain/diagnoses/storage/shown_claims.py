@@ -8,12 +8,11 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.api.words import agree, few_names, format_count, join_names, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count, join_names, noun_and_names
 from kschedx.cluster.claims import affinity_of, class_of, reaches, volume_class
 from kschedx.cluster.events import latest_event
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.ecosystem.event_phrases import Meaning
 from kschedx.ecosystem.scheduler_advice import WAITS_FOR_CLAIM
@@ -26,6 +25,7 @@ from kschedx.explain.reported.recorded import quoted_reason
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot import unknown_fields as unknown
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -76,7 +76,7 @@ def shown_claim(
     snapshot, name = evidence.snapshot, class_of(claim)
     subject = subject or f"its claim {claim.name}"
     event = latest_event(snapshot, claim, *_REASONS)
-    reported = [event.row(evidence.cluster.calendar)] if event else []
+    reported = [Row.of(Label.REPORTED, event.summary(evidence.cluster.calendar))] if event else []
     origin = event.source if event else Origin.of(claim, unknown.PHASE)
     missing = event and event.phrase(Meaning.MISSING_CLASS)
     storage_class = snapshot.get(StorageClass, name)

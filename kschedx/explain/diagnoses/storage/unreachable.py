@@ -5,8 +5,6 @@ from itertools import islice
 from typing import Self
 
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
-from kschedx.api.similar import nearest_first
 from kschedx.api.storage import (
     PROVISIONED_BY,
     SELECTED_NODE,
@@ -14,11 +12,12 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, few_names, join_names, noun_and_names
+from kschedx.base.record import replace
+from kschedx.base.similar import nearest_first
+from kschedx.base.words import agree, few_names, join_names, noun_and_names
 from kschedx.cluster.claims import volume_class
 from kschedx.cluster.needs import RETRY_SECONDS
 from kschedx.cluster.placement import HOSTNAME, ZONE
-from kschedx.cluster.rows import Label, Row
 from kschedx.engine.causes.claims import ProvisionedElsewhere, VolumeInOtherZone, VolumeOutOfReach
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.near_labels import meant_node
@@ -44,6 +43,7 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.edits.corrections import CorrectVolumeNode, volume_affinity_diff
 from kschedx.fixes.edits.edit import Approach, Edits
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
 
 
 class ClaimTiedToNode(ClaimDiagnosis):

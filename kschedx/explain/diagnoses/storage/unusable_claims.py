@@ -6,23 +6,22 @@ from typing import Final, Self
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.quantity import amount
-from kschedx.api.record import replace
-from kschedx.api.similar import meant_name
 from kschedx.api.storage import (
     SELECTED_NODE,
     PersistentVolume,
     PersistentVolumeClaim,
     StorageClass,
 )
-from kschedx.api.words import agree, join_names, noun_and_names
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
+from kschedx.base.similar import meant_name
+from kschedx.base.words import agree, join_names, noun_and_names
 from kschedx.cluster.claims import class_of, volume_of
 from kschedx.cluster.clock import format_roughly
 from kschedx.cluster.needs import Need
 from kschedx.cluster.ownership import template_owner
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.cluster.quotas import claim_refusals
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.workload_progress import CONTROLLER_MANAGER, waits_for_first_pod
 from kschedx.engine.causes.claims import (
     BoundVolumeMissing,
@@ -69,6 +68,7 @@ from kschedx.fixes.edits.manual import ManualStep, reading_step
 from kschedx.fixes.edits.placement import AddNodeSelector
 from kschedx.fixes.recreation import still_unbound
 from kschedx.fixes.stopping import with_stop
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.snapshot import key_of
 
 _OF_ALL_CLAIMS: Final = (

@@ -5,11 +5,10 @@ from typing import Self
 
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.words import agree, few_names, format_count
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.claims import affinity_of, bound_volumes, reaches
 from kschedx.cluster.ownership import workload_kind
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.workload_progress import on_dead_nodes
 from kschedx.explain.diagnoses.common_steps import with_out_of_service
 from kschedx.explain.diagnoses.workloads.states import WorkloadDiagnosis, subject_of
@@ -19,6 +18,7 @@ from kschedx.fixes import checks
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 
 class HeldByDeadNode(WorkloadDiagnosis):

@@ -3,7 +3,7 @@
 import re
 from typing import Final, Self
 
-from kschedx.api.words import noun_and_names
+from kschedx.base.words import noun_and_names
 from kschedx.explain.diagnoses.workloads.refusals import Refused
 from kschedx.explain.evidence import Evidence
 from kschedx.fixes import checks

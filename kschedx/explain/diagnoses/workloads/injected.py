@@ -6,8 +6,8 @@ from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
-from kschedx.api.record import replace
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import pods_of
 from kschedx.cluster.pod_creation import (
     CreationRefusal,

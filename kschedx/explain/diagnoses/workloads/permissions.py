@@ -2,11 +2,11 @@
 
 from typing import Final
 
-from kschedx.api.lazy_regex import lazy_compile
-from kschedx.cluster.rows import Label, Row
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.fixes import checks
 from kschedx.fixes.commands import join_commands, kubectl
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 _FORBIDDEN: Final = lazy_compile(
     r'User "(?P<user>[\w:.@-]+)" cannot (?P<verb>[a-z]+) resource "(?P<resource>[a-z]+)'

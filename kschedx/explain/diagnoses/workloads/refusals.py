@@ -8,9 +8,9 @@ from kschedx.api.core import Namespace
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange
 from kschedx.api.quantity import exact
-from kschedx.api.record import replace
-from kschedx.api.words import agree, few_names, format_count
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
+from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.clock import age_of
 from kschedx.cluster.events import Reported
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
@@ -22,7 +22,6 @@ from kschedx.cluster.pod_creation import (
 )
 from kschedx.cluster.quotas import QuotaRefusal, counted_resource
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.refusal_rows import class_rows, refusal_reason, refusal_rows
 from kschedx.cluster.reported_refusals import (
     KINDS,
     RECORDED,
@@ -30,7 +29,6 @@ from kschedx.cluster.reported_refusals import (
     demands_amounts,
     refusal_in,
 )
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.statements import Origin
 from kschedx.cluster.webhooks import selected_namespaces, webhooks_named
 from kschedx.cluster.workload import ENDED, NO_REPLICA_SET, finalized_objects
@@ -56,6 +54,8 @@ from kschedx.fixes.diffs import diff_of, new_object
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep, no_fix_step
 from kschedx.fixes.limit_range import limit_range_step
+from kschedx.rows.refusals import class_rows, refusal_reason, refusal_rows
+from kschedx.rows.row import Label, Row
 from kschedx.snapshot.admission.pod_security import ENFORCE, violations_in
 
 _SAVED: Final = "saved-quota.yaml"

@@ -10,12 +10,12 @@ from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.other_object import OtherObject
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import replace
-from kschedx.api.words import agree, format_count
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.job import CronJob, Job
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable, Scalable, Workload, is_suspended
+from kschedx.base.record import replace
+from kschedx.base.words import agree, format_count
 from kschedx.cluster import workload_progress as progress
 from kschedx.cluster.clock import CONTROLLER_SECONDS, age_of
 from kschedx.cluster.daemon_pods import misspelled_selector, nearest_node, why_excluded
@@ -27,7 +27,6 @@ from kschedx.cluster.ownership import Owner, ordinal, pods_by_owner
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.pod_creation import NotCreated
 from kschedx.cluster.references import ObjectIdentity
-from kschedx.cluster.rows import Label, Row
 from kschedx.explain.diagnoses.common_steps import inclusion_step
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.evidence import Evidence, Subject
@@ -39,6 +38,8 @@ from kschedx.fixes import checks
 from kschedx.fixes.commands import describe_command, kschedx, kubectl, log_command
 from kschedx.fixes.edits.creation import Resume
 from kschedx.fixes.edits.manual import ManualStep, reading_step
+from kschedx.rows.row import Label, Row
+from kschedx.rows.workloads import what_was_read
 from kschedx.snapshot.unknown_fields import REPLICAS
 
 _PROGRESS_SECONDS: Final = 600
@@ -349,7 +350,7 @@ class PodsNotReady(WorkloadDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         for pod, fault in islice(self._faults(evidence), 1):
-            yield fault.row(Label.FOUND, f"pod {pod.name}")
+            yield Row.of(Label.FOUND, fault.clause(f"pod {pod.name}"))
 
     def manual_steps(self, evidence: Evidence) -> Iterator[ManualStep]:
         condition = "" if self._lasts(evidence) else ", if that lasts"
@@ -464,7 +465,7 @@ class PodsMissing(WorkloadDiagnosis):
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if not any(map(is_rejected, subject_of(evidence).pods)):
-            yield from progress.what_was_read(subject_of(evidence).item, evidence.snapshot)
+            yield from what_was_read(subject_of(evidence).item, evidence.snapshot)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         yield Need(NeedKind.PODS, progress.controller_of(subject_of(evidence).item))
@@ -498,7 +499,7 @@ class WantsNoPods(WorkloadDiagnosis):
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         item = subject_of(evidence).item
         if isinstance(item, OtherObject) and not fault_of(item, evidence.cluster):
-            yield from progress.what_was_read(item, evidence.snapshot)
+            yield from what_was_read(item, evidence.snapshot)
 
     def needs(self, evidence: Evidence) -> Iterator[Need]:
         if not isinstance(item := subject_of(evidence).item, Workload):

@@ -6,10 +6,9 @@ from typing import Final
 
 from kschedx.api.core import Service
 from kschedx.api.pod import Pod
-from kschedx.api.words import join_names
+from kschedx.base.words import join_names
 from kschedx.cluster.events import Reported
 from kschedx.cluster.needs import Need
-from kschedx.cluster.rows import Label, Row
 from kschedx.cluster.webhooks import (
     ConfiguredWebhook,
     service_pods,
@@ -24,6 +23,7 @@ from kschedx.fixes.commands import compact_json, join_commands, kubectl
 from kschedx.fixes.diffs import field_diff
 from kschedx.fixes.edits.edit import Approach
 from kschedx.fixes.edits.manual import ManualStep
+from kschedx.rows.row import Label, Row
 
 _step: Final = partial(ManualStep, result="the controller can create the pods")
 _BYPASS: Final = (Row(Label.HARM, "pods that are created meanwhile bypass the webhook"),)

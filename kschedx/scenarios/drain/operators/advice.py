@@ -3,7 +3,6 @@
 from collections.abc import Iterator
 
 from kschedx.cluster.operators import Operated, operator_of_pod
-from kschedx.cluster.rows import Label, Row
 from kschedx.ecosystem.operator_budgets import UNSIMULATED, UnsimulatedOperator
 from kschedx.fixes import checks
 from kschedx.fixes.checks import Check
@@ -11,6 +10,7 @@ from kschedx.fixes.commands import kubectl, log_command
 from kschedx.fixes.diffs import field_diff
 from kschedx.fixes.edits.drains import cordon
 from kschedx.fixes.edits.manual import ManualStep, no_fix_step, reading_step
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.scenarios.drain.node_steps import drain_command
 from kschedx.simulate.live_pod import LivePod

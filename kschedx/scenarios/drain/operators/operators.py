@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator
 
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.managed_by import managed_by
 from kschedx.cluster.mutations.example import own_empty_dirs
 from kschedx.cluster.operators import Operated, operator_of, operator_of_pod, whole_resource

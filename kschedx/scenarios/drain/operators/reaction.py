@@ -5,7 +5,7 @@ from collections.abc import Iterable
 
 from kschedx.api.meta import LabelSelector, ObjectMeta
 from kschedx.api.policy import PodDisruptionBudget, PodDisruptionBudgetSpec
-from kschedx.api.record import Record, replace
+from kschedx.base.record import Record, replace
 from kschedx.cluster.ownership import Owner
 from kschedx.ecosystem.operator_budgets import BudgetRules, Switchover
 from kschedx.ecosystem.pod_replacement import GUARD_WORDS

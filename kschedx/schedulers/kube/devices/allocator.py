@@ -10,8 +10,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.api.devices import DeviceClass, DeviceTaintRule, ResourceClaim, ResourceSlice
-from kschedx.api.record import Record
 from kschedx.api.release import Release
+from kschedx.base.record import Record
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

@@ -19,8 +19,8 @@ from kschedx.api.devices import (
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.optional import EXTENDED_RESOURCE_CLAIM
 from kschedx.api.pod import Pod
-from kschedx.api.record import replace
 from kschedx.api.selectors import IN, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
+from kschedx.base.record import replace
 from kschedx.cluster.node_view import NodeView
 
 if TYPE_CHECKING:

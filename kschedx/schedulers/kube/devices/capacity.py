@@ -21,7 +21,7 @@ from kschedx.api.quantity import (
     whole,
     wrap_int64,
 )
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.schedulers.kube.devices.features import Features
 
 NANO: Final = 10**9

@@ -21,7 +21,7 @@ from kschedx.api.meta import ObjectMeta
 from kschedx.api.optional import EXTENDED_RESOURCE_CLAIM
 from kschedx.api.pod import Container, Pod
 from kschedx.api.quantity import whole
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.devices import ResourceNotOffered
 from kschedx.schedulers.kube.devices.requests import WantedClaim, wanted_claim

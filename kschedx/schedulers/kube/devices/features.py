@@ -6,8 +6,8 @@ Differences: in 1.35, upstream switches to another allocator if DRAConsumableCap
 DRADeviceBindingConditions is enabled. kschedx uses the same allocator in both cases.
 """
 
-from kschedx.api.record import Record
 from kschedx.api.release import Release
+from kschedx.base.record import Record
 
 
 class Features(Record):

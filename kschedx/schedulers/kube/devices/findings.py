@@ -11,7 +11,7 @@ from typing import Final, TypeVar
 
 from kschedx.api.devices import DeviceTaint
 from kschedx.api.quantity import STORAGE, Quantity, canonical, exact
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cel.selector import Attribute, Version, compile_selector
 from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.device_findings import (

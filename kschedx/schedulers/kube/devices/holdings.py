@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from kschedx.api.devices import ResourceClaim
 from kschedx.api.quantity import nano
-from kschedx.api.record import Record, field
+from kschedx.base.record import Record, field
 from kschedx.cluster.node_view import NodeView
 from kschedx.engine.causes.devices import CapacityNotCountable, ConstraintBlocksAll
 from kschedx.schedulers.kube.devices.capacity import NotCountableError, Share

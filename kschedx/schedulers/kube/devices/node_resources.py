@@ -12,7 +12,7 @@ from typing import Final
 from kschedx.api.devices import Device, DeviceRequestAllocationResult, ResourceClaim
 from kschedx.api.pod import Container, Pod, ResourceList, ResourceRequirements
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, HUGEPAGES, MEMORY, nano
-from kschedx.api.record import replace
+from kschedx.base.record import replace
 from kschedx.cluster.accounting import (
     Accounting,
     in_units,

@@ -16,8 +16,8 @@ from kschedx.api.devices import (
 )
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record, cached_property, field
 from kschedx.api.selectors import NodeSelectorTerm, NodeTerm, any_term, node_terms, show_node_term
+from kschedx.base.record import Record, cached_property, field
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.engine.causes.cause import Cause

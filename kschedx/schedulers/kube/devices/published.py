@@ -18,8 +18,8 @@ from kschedx.api.devices import (
     ResourceSliceSpec,
 )
 from kschedx.api.quantity import nano
-from kschedx.api.record import Record, cached_property, field, replace
 from kschedx.api.selectors import any_term, node_terms
+from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.cel.errors import EvaluationError
 from kschedx.cel.selector import Attribute, CelDevice, CelSelector, to_selector_device
 from kschedx.cluster.node_view import NodeView

@@ -24,7 +24,7 @@ from kschedx.api.devices import (
 )
 from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE
 from kschedx.api.quantity import Quantity
-from kschedx.api.record import Record, cached_property, field
+from kschedx.base.record import Record, cached_property, field
 from kschedx.cel.errors import CompileError, EvaluationError, NotEvaluatedError
 from kschedx.cel.selector import compile_selector
 from kschedx.engine.causes.cause import Cause, NotModelled

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any, ClassVar, Final, Self
 
 from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.plugin_args import DynamicResourcesArgs, read_args, seconds, unusable_args
-from kschedx.api.record import cached_property
 from kschedx.api.release import Release
+from kschedx.base.record import cached_property
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

@@ -12,7 +12,7 @@ from typing import ClassVar, Final
 
 from kschedx.api.node import reported_name, short_name
 from kschedx.api.pod import Pod
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

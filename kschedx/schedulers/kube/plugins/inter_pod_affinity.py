@@ -16,10 +16,10 @@ from typing import Any, ClassVar, Final, Self
 from kschedx.api.core import Namespace
 from kschedx.api.label_syntax import WORDING
 from kschedx.api.plugin_args import InterPodAffinityArgs, read_args, unusable_args
-from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING
-from kschedx.api.words import agree
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

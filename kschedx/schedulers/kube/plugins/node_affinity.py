@@ -10,7 +10,6 @@ from typing import Any, ClassVar, NamedTuple, Self
 from kschedx.api.label_syntax import join_errors
 from kschedx.api.plugin_args import NodeAffinityArgs, read_args, unusable_args
 from kschedx.api.pod import NodeAffinity as NodeAffinityRules
-from kschedx.api.record import replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import (
     IN,
@@ -21,6 +20,7 @@ from kschedx.api.selectors import (
     node_terms,
     term_errors,
 )
+from kschedx.base.record import replace
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView

@@ -11,8 +11,8 @@ from typing import Any, ClassVar, Self
 from kschedx.api.optional import DEVICE_CLASS
 from kschedx.api.plugin_args import NodeResourcesFitArgs, read_args
 from kschedx.api.quantity import CPU, EPHEMERAL_STORAGE, MEMORY, PODS, wrap_int64
-from kschedx.api.record import Record, field
 from kschedx.api.release import Release
+from kschedx.base.record import Record, field
 from kschedx.cluster.accounting import is_extended, is_scalar
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

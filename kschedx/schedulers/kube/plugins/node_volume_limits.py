@@ -14,9 +14,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import ClassVar, Final
 
-from kschedx.api.caching import cached_for_last
 from kschedx.api.pod import Pod, Volume
-from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.storage import (
     SHARED_MODES,
@@ -27,6 +25,8 @@ from kschedx.api.storage import (
     StorageClass,
     VolumeAttachment,
 )
+from kschedx.base.caching import cached_for_last
+from kschedx.base.record import Record
 from kschedx.cluster.claims import claim_name, class_of, made_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

@@ -10,8 +10,8 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar
 
 from kschedx.api.pod import Volume
-from kschedx.api.record import Record, replace
 from kschedx.api.storage import READ_WRITE_ONCE_POD, PersistentVolumeClaim
+from kschedx.base.record import Record, replace
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

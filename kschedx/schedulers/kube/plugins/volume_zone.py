@@ -7,13 +7,13 @@ Differences: all labels that differ are reported, not only the first.
 from collections.abc import Iterable, Iterator
 from typing import ClassVar
 
-from kschedx.api.record import Record
 from kschedx.api.storage import (
     WAIT_FOR_FIRST_CONSUMER,
     PersistentVolume,
     PersistentVolumeClaim,
     StorageClass,
 )
+from kschedx.base.record import Record
 from kschedx.cluster.claims import class_of
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import (

@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import ClassVar, Final, NamedTuple
 
 from kschedx.api.pod import Volume
-from kschedx.api.record import Record
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeSpec
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE, ZONE_SEPARATOR
 from kschedx.cluster.pod_view import PodView

@@ -11,8 +11,8 @@ any pod matches the new pod's affinity.
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import ClassVar, Self
 
-from kschedx.api.record import Record, replace
-from kschedx.api.words import agree
+from kschedx.base.record import Record, replace
+from kschedx.base.words import agree
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

@@ -11,7 +11,7 @@ from typing import Any, ClassVar, Final
 
 from kschedx.api.pod import Pod, Toleration
 from kschedx.api.quantity import CPU, MEMORY, nano
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.pod_view import PodView

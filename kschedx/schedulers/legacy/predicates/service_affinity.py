@@ -8,8 +8,8 @@ decides; upstream takes any of them.
 from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar
 
-from kschedx.api.record import Record
 from kschedx.api.selectors import from_labels
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.services import services_of

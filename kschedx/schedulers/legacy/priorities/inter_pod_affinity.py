@@ -8,7 +8,7 @@ error.
 from collections.abc import Iterator, Mapping, Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.affinity import AffinityTerm, AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

@@ -15,7 +15,6 @@ from kschedx.api.label_syntax import go_quote, label_value_error
 from kschedx.api.node import PREFER_NO_SCHEDULE, reported_name, short_name
 from kschedx.api.numbers import parse_integer
 from kschedx.api.pod import Toleration
-from kschedx.api.record import Record
 from kschedx.api.selectors import (
     GREATER_THAN,
     LESS_THAN,
@@ -23,6 +22,7 @@ from kschedx.api.selectors import (
     NodeSelectorTerm,
     NodeTerm,
 )
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import untolerated_taints
 from kschedx.cluster.pod_view import PodView

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import ClassVar, Final, NamedTuple
 
 from kschedx.api.quantity import CPU, MEMORY
-from kschedx.api.record import Record
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

@@ -11,10 +11,10 @@ from collections import Counter
 from collections.abc import Hashable, Iterator, Mapping, Sequence
 from typing import ClassVar, Final
 
-from kschedx.api.record import Record
 from kschedx.api.selectors import NOTHING, Selector, SelectorError, from_labels, parse
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.base.record import Record
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import BETA_REGION, BETA_ZONE
 from kschedx.cluster.pod_view import PodView

@@ -7,8 +7,8 @@ Differences: none.
 from datetime import datetime
 from typing import ClassVar, Final
 
-from kschedx.api.lazy_regex import lazy_compile
 from kschedx.api.plugin_args import seconds
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.queues import ClusterOvercommitted
 from kschedx.schedulers.volcano.configuration import Arguments

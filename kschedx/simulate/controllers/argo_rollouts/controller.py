@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.api.pod import PodTemplate
-from kschedx.api.record import replace
 from kschedx.api.workloads.argo_rollout import (
     SCALE_DOWN_DEADLINE,
     ArgoRollout,
@@ -20,6 +19,7 @@ from kschedx.api.workloads.argo_rollout import (
 )
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL, Scalable
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.engine.causes.simulation import Unknown

@@ -8,13 +8,13 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kschedx.api.record import replace
 from kschedx.api.workloads.argo_rollout import (
     CanaryStep,
     SetCanaryScale,
     TrafficWeights,
     WeightDestination,
 )
+from kschedx.base.record import replace
 from kschedx.simulate.controllers.argo_rollouts.state import Moment, SetSize, UpdateState
 
 

@@ -1,7 +1,7 @@
 """What one sync of Argo Rollouts' controller reads: the Rollout, its progress and ReplicaSets."""
 
-from kschedx.api.record import Record
 from kschedx.api.workloads.argo_rollout import ArgoRollout, CanaryStep, TrafficWeights
+from kschedx.base.record import Record
 from kschedx.cluster.clock import Seconds
 
 _DEFAULT_DELAY_SECONDS = 30

@@ -7,8 +7,8 @@ Differences: analyses, experiments and step plugins succeed at once.
 from bisect import bisect_left
 from typing import Final
 
-from kschedx.api.record import replace
 from kschedx.api.workloads.argo_rollout import BlueGreenStrategy
+from kschedx.base.record import replace
 from kschedx.cluster.clock import Seconds
 from kschedx.simulate.controllers.argo_rollouts.counts import (
     canary_counts,

@@ -14,9 +14,9 @@ from kschedx.api.pod import (
     WeightedPodAffinityTerm,
 )
 from kschedx.api.quantity import canonical
-from kschedx.api.record import replace
 from kschedx.api.workloads.argo_rollout import ArgoRollout
 from kschedx.api.workloads.workload import ROLLOUT_HASH_LABEL
+from kschedx.base.record import replace
 from kschedx.cluster.placement import HOSTNAME
 from kschedx.snapshot.admission.defaults import template_defaults
 

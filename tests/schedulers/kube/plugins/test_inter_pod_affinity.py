@@ -7,9 +7,9 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from kschedx.api.core import Namespace
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.release import Release, parse_release
+from kschedx.base.errors import KschedxError
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView

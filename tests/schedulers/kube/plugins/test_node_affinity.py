@@ -2,8 +2,8 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.release import Release
+from kschedx.base.errors import KschedxError
 from kschedx.engine.causes.cause import Cause
 from kschedx.engine.causes.placement import (
     AffinityTermsConflict,

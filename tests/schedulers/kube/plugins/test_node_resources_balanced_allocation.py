@@ -2,9 +2,9 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
+from kschedx.base.errors import KschedxError
 from kschedx.schedulers.kube.plugins.node_resources_balanced_allocation import (
     NodeResourcesBalancedAllocation,
 )

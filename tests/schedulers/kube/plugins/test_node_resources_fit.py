@@ -6,9 +6,9 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from kschedx.api.devices import DeviceClass
-from kschedx.api.errors import KschedxError
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
+from kschedx.base.errors import KschedxError
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, FilterResult, SnapshotLacks
 from kschedx.engine.causes.room import InsufficientResource, SidecarsDisabled, TooManyPods

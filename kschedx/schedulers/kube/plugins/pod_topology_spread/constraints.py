@@ -12,7 +12,6 @@ from typing import Final
 from kschedx.api.core import Service
 from kschedx.api.label_syntax import label_key_error
 from kschedx.api.pod import Toleration, TopologySpreadConstraint
-from kschedx.api.record import Record, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import (
     EVERYTHING,
@@ -26,6 +25,7 @@ from kschedx.api.selectors import (
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import Record, replace
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import workload_kind
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity, untolerated_taints

@@ -15,9 +15,9 @@ from typing import Any, ClassVar, Final, Self
 
 from kschedx.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_args
 from kschedx.api.pod import Toleration, TopologySpreadConstraint
-from kschedx.api.record import Record, cached_property, replace
 from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING, SelectorError
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME, RequiredNodeAffinity
 from kschedx.cluster.pod_view import PodView

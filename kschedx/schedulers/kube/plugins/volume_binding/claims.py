@@ -14,7 +14,6 @@ from dataclasses import dataclass, field
 from typing import Final, Self
 
 from kschedx.api.quantity import STORAGE, whole
-from kschedx.api.record import Record
 from kschedx.api.release import Release
 from kschedx.api.selectors import IN, NodeTerm, Requirement, Selector, SelectorError, parse
 from kschedx.api.storage import (
@@ -28,6 +27,7 @@ from kschedx.api.storage import (
     StorageClass,
     TopologySelectorTerm,
 )
+from kschedx.base.record import Record
 from kschedx.cluster.claims import (
     Matches,
     MatchFinder,

@@ -13,7 +13,6 @@ from typing import Any, ClassVar, Final, Self
 
 from kschedx.api.node import Node
 from kschedx.api.plugin_args import VolumeBindingArgs, read_args, unusable_args
-from kschedx.api.record import Record, field
 from kschedx.api.release import Release
 from kschedx.api.selectors import SelectorError
 from kschedx.api.storage import (
@@ -22,6 +21,7 @@ from kschedx.api.storage import (
     PersistentVolumeClaim,
     StorageClass,
 )
+from kschedx.base.record import Record, field
 from kschedx.cluster.claims import claim_name, class_of, made_for
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.pod_view import PodView

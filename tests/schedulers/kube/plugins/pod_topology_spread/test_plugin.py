@@ -7,12 +7,12 @@ from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
 from kschedx.api.core import Service
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.release import Release
 from kschedx.api.workloads.replicaset import ReplicaSet, ReplicationController
 from kschedx.api.workloads.statefulset import StatefulSet
+from kschedx.base.errors import KschedxError
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks

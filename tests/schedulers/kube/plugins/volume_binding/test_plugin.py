@@ -4,10 +4,10 @@ from typing import Any
 import msgspec
 import pytest
 
-from kschedx.api.errors import KschedxError
 from kschedx.api.meta import Object
 from kschedx.api.release import Release
 from kschedx.api.storage import StorageClass
+from kschedx.base.errors import KschedxError
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.cause import Cause, SnapshotLacks
 from kschedx.engine.causes.claims import (

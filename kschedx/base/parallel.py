@@ -1,0 +1,35 @@
+"""Splitting work into independent parts that can run in parallel."""
+
+from collections.abc import Callable, Sequence
+from typing import Final, Protocol, TypeVar
+
+from kschedx.base.words import OnProgress
+
+PARTS: Final = 4
+"""The number of parts. It is fixed, so that results do not depend on the processors."""
+
+Item = TypeVar("Item")
+Part = TypeVar("Part")
+Result = TypeVar("Result")
+Work = Callable[[Part, OnProgress], Result]
+
+
+class ParallelMap(Protocol):
+    """A function that runs `work` on each part and returns the results in the same order."""
+
+    def __call__(
+        self, work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
+    ) -> list[Result]: ...
+
+
+def split_into_parts(items: Sequence[Item], min_items: int) -> list[Sequence[Item]]:
+    """Split the items evenly into `PARTS` lists, or into one if they are fewer than `min_items`."""
+    count = PARTS if len(items) >= min_items else 1
+    return [items[part::count] for part in range(count)]
+
+
+def map_sequentially(
+    work: Work[Part, Result], parts: Sequence[Part], on_progress: OnProgress
+) -> list[Result]:
+    """Run `work` on each part, one after the other, in the current process."""
+    return [work(part, on_progress) for part in parts]

@@ -1,0 +1,86 @@
+"""The changes to fields that the API server rejects, for `check` and `simulate-upgrade`."""
+
+from collections.abc import Iterator, Mapping
+
+from kschedx.api.validation import InvalidField
+from kschedx.base.record import replace
+from kschedx.base.words import join_names
+from kschedx.check.delivery import Delivery
+from kschedx.check.fixed_fields import refused_by_table
+from kschedx.check.object_updates import refused_in
+from kschedx.check.targets import WITH_PODS, CheckTarget
+from kschedx.cluster.references import ObjectName
+from kschedx.fixes.edits.manual import APPLY, ManualStep
+from kschedx.fixes.fix import Fix
+from kschedx.rows.row import Label, Row
+from kschedx.simulate.control_plane import ControlPlane
+from kschedx.snapshot.admission.validation import invalid_fields
+
+
+def refused_fields(
+    delivery: Delivery, *, certain: bool = True
+) -> Iterator[tuple[ObjectName, InvalidField]]:
+    """Yield each field whose new value the API server rejects, with the name of its object.
+
+    Without `certain`, yield those that it may or may not reject instead.
+    """
+    if certain:
+        yield from ((t.shown, invalid) for t in delivery.targets for invalid in t.refused)
+        yield from ((each.shown, each.refused) for each in delivery.resources if each.refused)
+        yield from refused_by_table(delivery)
+    hook_rules = delivery.manifests.hook_rules
+    for item in delivery.manifests.items:
+        if not isinstance(item, WITH_PODS) and not hook_rules.events(item):
+            refused = (*invalid_fields(item), *refused_in(item, delivery))
+            yield from (
+                (ObjectName.of(item), invalid)
+                for invalid in refused
+                if invalid.is_certain == certain
+            )
+
+
+def refusals_with_fixes(
+    delivery: Delivery, control_plane: ControlPlane | None
+) -> Iterator[tuple[ObjectName, InvalidField, Fix | None]]:
+    """Yield each certain refusal with its way out. Those of workloads need a control plane."""
+    ways: Mapping[ObjectName, Fix] = {}
+    if control_plane is not None and any(target.refused for target in delivery.targets):
+        from kschedx.check.ways_out import ways_out
+
+        ways = ways_out(delivery, control_plane)
+    for name, refused in refused_fields(delivery):
+        fix = ways.get(name) if refused.has_way_out else None
+        yield name, refused, fix or _manual_fix(refused)
+
+
+def _manual_fix(refused: InvalidField) -> Fix | None:
+    if (remedy := refused.remedy) is None:
+        return None
+    rows = Row(Label.HARM, remedy.harm), Row(Label.NOTE, remedy.note)
+    notes = tuple(row for row in rows if row.text)
+    result = "the API server accepts the manifest"
+    fix = Fix.of_manual_step(ManualStep(remedy.action, notes, remedy.command, result=result))
+    return replace(fix, steps=(*fix.steps, APPLY)) if fix.commands else fix
+
+
+def refusal_message(refused: InvalidField, fix: Fix | None = None) -> str:
+    """Return the sentences that say why the API server rejects a field, and what to do."""
+    clause = f"the API server refuses it: {refused.message}"
+    if (fix := fix or _manual_fix(refused)) is None:
+        return clause
+    steps = (step.command or step.message for step in fix.steps if fix.commands)
+    return " ".join(filter(None, (f"{clause}.", fix.text, ", then ".join(steps))))
+
+
+def conflict_message(target: CheckTarget) -> str:
+    """Return the clause that says why a server-side apply of the workload fails."""
+    fields = join_names([f"spec.{field}" for field in target.overwrites])
+    return (
+        f"{target.conflicts} fails unless it has --force-conflicts: the manifest changes "
+        f"{fields}, which {other_manager(target) or 'somebody else'} has set since"
+    )
+
+
+def other_manager(target: CheckTarget) -> str:
+    """Return the autoscaler that explains the whole conflict; empty if none does."""
+    return target.scaling.scaler if target.scaling and target.overwrites == ("replicas",) else ""

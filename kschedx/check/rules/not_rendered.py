@@ -1,0 +1,47 @@
+"""The rule not-rendered: a kustomization or Helm chart that was not rendered."""
+
+from collections.abc import Iterator
+
+from kschedx.check.delivery import MUST_BE_RENDERED
+from kschedx.check.findings import Finding, Severity, manual_fixes
+from kschedx.check.rules.rule import CheckContext, CheckRule
+from kschedx.cluster.references import ObjectName
+from kschedx.fixes.commands import check_output_of
+
+
+class NotRendered(CheckRule):
+    """Reports kustomizations and Helm charts that give no manifests, with the reason."""
+
+    code = "not-rendered"
+    of_several = "are not checked"
+    severity = Severity.ERROR
+    summary = "A kustomization or Helm chart that was not rendered"
+    description = (
+        "a kustomization or chart that cannot be rendered, or a file with variables of Flux"
+    )
+    leaves_unchecked = True
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        for item in context.unchecked_input.unrendered:
+            name = ObjectName(item.tool, "", item.folder)
+            yield Finding(
+                self.code,
+                name,
+                f"{name} is not checked",
+                item.why or MUST_BE_RENDERED,
+                cause=(item.why or MUST_BE_RENDERED,),
+                place=item.source,
+                command=check_output_of(item.arguments) if item.arguments else "",
+                about_input=True,
+            )
+        for item in context.unchecked_input.unrendered_base:
+            name = ObjectName(item.tool, "", item.folder)
+            yield Finding(
+                self.code,
+                name,
+                f"the change is not compared with {name}",
+                "the base must be rendered first",
+                place=item.source,
+                fixes=manual_fixes(item.advice_for_base, "the change is compared with it"),
+                about_input=True,
+            )

@@ -1,0 +1,143 @@
+"""The rule preempts: pods that would evict others."""
+
+from collections.abc import Iterable, Iterator, Sequence
+
+from kschedx.api.pod import Pod
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.base.record import replace
+from kschedx.base.words import few_names, noun_and_names
+from kschedx.check import suspects
+from kschedx.check.applied import Applied
+from kschedx.check.findings import Finding, Severity
+from kschedx.check.rollouts import first_full_fix
+from kschedx.check.room_for_victims import room_for_victims
+from kschedx.check.rules.rule import CheckContext, CheckRule, RuleScope
+from kschedx.cluster.names import relative_name
+from kschedx.cluster.references import ObjectName
+from kschedx.fixes.edits.edit import Wording
+from kschedx.fixes.harm_rows import losses_in_words, victims_in_words
+from kschedx.rows.row import Label, Row
+from kschedx.simulate.end_state import pods_under, read_outcome
+from kschedx.simulate.events import SimulationEvent
+from kschedx.simulate.outcome import BARE_POD, LastingLoss, Outcome
+from kschedx.simulate.world import World
+
+
+class Preempts(CheckRule):
+    """Reports new pods, rollouts and Volcano jobs that get their nodes by evicting other pods."""
+
+    code = "preempts"
+    severity = Severity.WARNING
+    summary = "Pods that would evict others"
+    description = "pods that would evict others, and the disruption budgets that this would violate"
+    scope = RuleScope.PLACEMENT
+
+    def find(self, context: CheckContext) -> Iterator[Finding]:
+        yield from self._preempting_pods(context.new_pods.applied)
+        yield from self._harmful_rollouts(context)
+        for job in context.volcano_jobs:
+            if job.group is not None and not job.group.state.finding and job.group.evicted:
+                headline = f"{job.name} would evict {few_names(job.group.evicted)}"
+                yield Finding(
+                    self.code,
+                    job.name,
+                    headline,
+                    rows=tuple(_victim_row(victim) for victim in job.group.evicted),
+                    amount=len(job.group.evicted),
+                )
+
+    def _preempting_pods(self, applied: Applied) -> Iterator[Finding]:
+        new = {target.shown for target in applied.new_or_scaled}
+        preemptions: dict[ObjectName, list[SimulationEvent]] = {}
+        for event in applied.world.events:
+            target = applied.by_pod.get(event.pod.key) if event.code == "preempts" else None
+            if target is not None and target.shown in new:
+                preemptions.setdefault(target.shown, []).append(event)
+        for name, events in preemptions.items():
+            target = applied.by_pod[events[0].pod.key]
+            nodes = {victim: e.node for e in events for victim in e.facts["victims"]}
+            victims = (_victim_row(f"{victim} on {node}") for victim, node in sorted(nodes.items()))
+            outcome = read_outcome(applied.world, target.owner)
+            harmed, words = _with_all_losses(outcome, applied.world), _wording(applied)
+            headline = f"{name} would evict {few_names(sorted(nodes))}"
+            if outcome.victims:  # otherwise they are new pods too
+                headline = _headline(str(name), outcome, harmed, words)
+            is_job = target.workload is not None and target.workload.runs_to_completion
+            yield Finding(
+                self.code,
+                name,
+                headline,
+                (
+                    "its pods have a higher priority, "
+                    f"and take the room on {few_names(sorted(set(nodes.values())))}"
+                ),
+                (*_harm_rows(applied, events, harmed, name.namespace), *victims),
+                "That lasts until its pods have finished." if harmed and is_job else "",
+                fixes=room_for_victims(applied, target) if harmed and applied.with_fixes else (),
+                suspects=suspects.PRIORITY_CLASS,
+                amount=len(nodes),
+                harmed=harmed,
+            )
+
+    def _harmful_rollouts(self, context: CheckContext) -> Iterator[Finding]:
+        """Report the rollouts that are not stuck, but whose victims get no node again."""
+        harmful = [problem for problem in context.rollouts if problem.result.harmed]
+        # Rollouts that are simulated together all see the same harm.
+        for problem in [each for each in harmful if each.result.preempts] or harmful[:1]:
+            name, result = problem.target.shown, problem.result
+            if not result.outcome.finding:
+                end_state, words = result.worst.end_state, _wording(context.applied)
+                yield Finding(
+                    self.code,
+                    name,
+                    _headline(f"the rollout of {name}", end_state, result.harmed, words),
+                    "its new pods need more room, and have a higher priority",
+                    result.rows,
+                    fixes=first_full_fix(result),
+                    suspects=suspects.PRIORITY_CLASS,
+                    amount=len(end_state.victims),
+                    has_assumptions=True,
+                    harmed=result.harmed,
+                )
+
+
+def _wording(applied: Applied) -> Wording:
+    return Wording(Pod(), applied.world.initial.cluster, "")
+
+
+def _headline(who: str, outcome: Outcome, harmed: Sequence[LastingLoss], words: Wording) -> str:
+    """Name the workloads that go down, or else the victims. Chance decides between equal pods."""
+    down = [e.workload for e in harmed if e.is_outage and e.workload.kind != BARE_POD]
+    if down:
+        return f"{who} would leave {few_names(list(map(str, down)))} with no Ready pod"
+    return f"{who} would evict {victims_in_words(outcome.harm, words)}"
+
+
+def _with_all_losses(outcome: Outcome, world: World) -> tuple[LastingLoss, ...]:
+    """Return one workload's lasting losses, including the pods that the other manifests evict."""
+
+    def in_the_end(loss: LastingLoss) -> LastingLoss:
+        with_node = sum(bool(live.node) for live in pods_under(loss.owner, world.store))
+        return replace(loss, after=with_node) if world.simulates(loss.owner) else loss
+
+    return tuple(map(in_the_end, outcome.lasting_losses))
+
+
+def _victim_row(victim: str) -> Row:
+    return Row(Label.PREEMPTION, f"evicts {victim}", is_detail=True, is_replayed=True)
+
+
+def _harm_rows(
+    applied: Applied,
+    events: Iterable[SimulationEvent],
+    harmed: Iterable[LastingLoss],
+    namespace: str,
+) -> Iterator[Row]:
+    """Yield the losses that the headline does not name, and the budgets that break."""
+    if rest := [each for each in harmed if not each.is_outage or each.workload.kind == BARE_POD]:
+        yield Row(Label.HARM, losses_in_words(rest, _wording(applied)))
+    if budgets := sorted({key for event in events for key in event.facts.get("budgets", ())}):
+        names = [relative_name(key, namespace) for key in budgets]
+        yield Row(Label.HARM, f"breaks {noun_and_names('PodDisruptionBudget', names)}")
+    if not applied.with_non_workloads.read(PodDisruptionBudget):
+        yield Row(Label.UNSURE, "disruption budgets were not read")

@@ -1,0 +1,1 @@
+"""The labelled rows of a card, and those that several commands share."""

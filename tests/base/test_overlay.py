@@ -1,0 +1,54 @@
+"""An Overlay behaves like the dict that the same changes give."""
+
+from random import Random
+
+import pytest
+
+from kschedx.base.overlay import MAX_COPIED, Grouping, KeyOrder, Overlay, changed_keys, updated
+
+KEYS = [f"{'ab'[n % 2]}/{n}" for n in range(MAX_COPIED + 20)]
+
+
+@pytest.fixture(params=range(10))
+def versions(request):
+    """Pairs of a mapping and an equal dict. Each is made from a random earlier one."""
+    random, base = Random(request.param), {key: [0] for key in KEYS[:-10]}
+    found = [(base, base)]
+    for _ in range(40):
+        items, plain = random.choice(found[-5:])
+        removed = random.sample(KEYS[-20:], random.randrange(3))
+        values = ([random.randrange(3)], base[KEYS[-11]])
+        changed = {key: random.choice(values) for key in random.sample(KEYS[-20:], 2)}
+        kept = {key: value for key, value in plain.items() if key not in removed}
+        found.append((updated(items, changed, removed), kept | changed))
+    return found
+
+
+def test_entries_and_their_order(versions):
+    order = KeyOrder()
+    part = {key: value for key, value in versions[0][0].items() if key.startswith("a/")}
+    for items, plain in versions[1:]:
+        assert isinstance(items, Overlay)
+        assert (len(items), list(items.items())) == (len(plain), list(plain.items()))
+        assert [(k in items, items.get(k)) for k in KEYS] == [
+            (k in plain, plain.get(k)) for k in KEYS
+        ]
+        assert order.sort(set(plain), items) == list(plain)
+        assert list(items.applied_to(part, "a/")) == [key for key in plain if key[0] == "a"]
+
+
+def test_any_two_versions_are_compared(versions):
+    for before, old in versions:
+        for after, new in versions:
+            expected = sorted(key for key in KEYS[-20:] if old.get(key) is not new.get(key))
+            assert sorted(changed_keys(before, after)) == sorted(changed_keys(old, new)) == expected
+            assert (before == after) is (old == new)
+
+
+def test_groups_follow_the_versions_and_stay_valid(versions):
+    grouping = Grouping(tuple)
+    found = [grouping.of(items) for items, _ in versions]
+
+    for groups, (_, plain) in zip(found, versions, strict=True):
+        numbers = {value[0] for value in plain.values()}
+        assert groups == {n: {key for key in plain if plain[key] == [n]} for n in numbers}

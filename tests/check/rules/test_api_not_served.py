@@ -1,0 +1,63 @@
+"""The rule api-not-served."""
+
+import pytest
+
+from kschedx.base.record import replace
+from tests.check.rules.cases import TWO, Case
+from tests.check.sets import budget, document, found
+
+
+def other(version: str, kind: str) -> str:
+    return document(version, kind, {"name": "x", "namespace": "prod"})
+
+
+def refused(name: str, why: str) -> list[tuple[str, str, str]]:
+    return [("api-not-served", name, f"the API server would refuse {name}: Kubernetes {why}")]
+
+
+FLOW = other("flowcontrol.apiserver.k8s.io/v1beta3", "FlowSchema")
+CASES: dict[str, Case] = {
+    "a kind that is read": (
+        TWO,
+        [budget("x", "x", maxUnavailable=1).replace("policy/v1", "policy/v1beta1")],
+        refused(
+            "PodDisruptionBudget prod/x",
+            "1.30 or newer does not serve PodDisruptionBudget in policy/v1beta1",
+        ),
+    ),
+    "a group that is gone": (
+        TWO,
+        [other("extensions/v1beta1", "Ingress")],
+        refused("Ingress prod/x", "1.30 or newer does not serve Ingress in extensions/v1beta1"),
+    ),
+    "a release that has removed it": (
+        replace(TWO, version="v1.32.0"),
+        [FLOW],
+        refused(
+            "FlowSchema x",
+            "1.32 or newer does not serve FlowSchema in flowcontrol.apiserver.k8s.io/v1beta3",
+        ),
+    ),
+    "a release that still serves it": (replace(TWO, version="v1.31.0"), [FLOW], []),
+    "a release before the recorded ones": (
+        replace(TWO, version="v1.24.0"),
+        [other("policy/v1beta1", "PodSecurityPolicy")],
+        [],
+    ),
+    "a custom group under k8s.io": (
+        TWO,
+        [other("snapshot.storage.k8s.io/v1beta1", "VolumeSnapshot")],
+        [],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected
+
+
+def test_version_that_some_release_serves_is_not_checked_if_the_release_is_a_guess() -> None:
+    assert [rule for rule, _, _ in found(replace(TWO, version=None), FLOW)] == ["not-checked"]

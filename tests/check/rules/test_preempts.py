@@ -1,0 +1,59 @@
+"""The rule preempts."""
+
+import pytest
+
+from kschedx.check.findings import Severity
+from tests.check.rules.cases import Case, priority_class
+from tests.check.sets import (
+    Mentions,
+    budget,
+    cluster,
+    found,
+    manifests,
+    node,
+    report,
+    running,
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "pods that evict others": (
+        cluster(node("a"), running("low", "3", "a")),
+        [
+            priority_class("high", 1000),
+            workload("Deployment", "x", 1, "2", priorityClassName="high"),
+        ],
+        [
+            (
+                "preempts",
+                "Deployment prod/x",
+                "Deployment prod/x would evict pod prod/low: its pods have a higher priority, and "
+                "take the room on a",
+            )
+        ],
+    ),
+}
+
+
+@pytest.mark.parametrize("name", CASES)
+def test_findings(name: str) -> None:
+    snapshot, parts, expected = CASES[name]
+
+    assert found(snapshot, *parts) == expected
+
+
+def test_details_name_the_victims_and_the_violated_budgets() -> None:
+    snapshot = cluster(
+        node("a"),
+        running("low", "3", "a", labels={"app": "low"}),
+        budget("low", "low", minAvailable=1),
+    )
+    new = manifests(
+        priority_class("high", 1000),
+        workload("Deployment", "x", 1, "2", priorityClassName="high"),
+    )
+    (finding,) = report(snapshot, new).findings
+
+    assert finding.severity is Severity.WARNING
+    assert finding.details == (Mentions("prod/low on a"),)
+    assert finding.notes == (Mentions("Harm", "prod/low is gone"), Mentions("Harm", "Budget low"))

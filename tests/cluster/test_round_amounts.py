@@ -1,0 +1,33 @@
+"""The amounts that fixes propose."""
+
+import pytest
+
+from kschedx.api.quantity import amount, exact
+from kschedx.cluster.round_amounts import round_amounts, round_up
+
+
+@pytest.mark.parametrize(
+    ("resource", "value", "expected"),
+    [
+        ("cpu", "633m", "650m"),
+        ("cpu", "1333m", "1400m"),
+        ("cpu", "5500m", "5500m"),
+        ("cpu", "13100m", "14"),
+        ("cpu", "412", "420"),
+        ("memory", "100Mi", "104Mi"),
+        ("memory", "1100Mi", "1152Mi"),
+        ("memory", "60500Mi", "60Gi"),
+        ("hugepages-1Gi", "1100Mi", "2Gi"),
+        ("pods", "17", "17"),
+    ],
+)
+def test_amount_is_rounded_up_as_a_person_would(resource, value, expected):
+    assert exact(resource, round_up(resource, amount(resource, value))) == expected
+
+
+@pytest.mark.parametrize("resource", ["cpu", "memory", "hugepages-2Mi", "nvidia.com/gpu"])
+def test_steps_are_round_and_few_up_to_the_largest_amount(resource):
+    amounts = list(round_amounts(resource, 0, 2**63))
+
+    assert [round_up(resource, each) for each in amounts] == amounts == sorted(set(amounts))
+    assert len(amounts) < 2000
