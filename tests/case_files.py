@@ -14,6 +14,7 @@ import msgspec
 from kschedx.rows.row import Label
 
 FIXTURES = Path(__file__).parent / "fixtures"
+GOLDENS = FIXTURES / "goldens"
 
 Text = Annotated[str, msgspec.Meta(min_length=1)]
 Patterns = tuple[Text, ...]
@@ -35,7 +36,7 @@ class Documented(CaseFile, kw_only=True):
 
 
 class ReportCase(Documented, kw_only=True):
-    """A case of tests/incidents/test_reports.py, which explains the keys."""
+    """A case of tests/cases/test_reports.py, which explains the keys."""
 
     args: tuple[str, ...]
     exit: int | None = None
@@ -63,7 +64,7 @@ class ReportCase(Documented, kw_only=True):
 
 
 class IncidentCase(Documented, kw_only=True):
-    """A case of tests/incidents/test_incidents.py, which explains the keys."""
+    """A case of tests/cases/test_incidents.py, which explains the keys."""
 
     pod: str = ""
     args: tuple[str, ...] = ()

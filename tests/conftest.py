@@ -7,17 +7,17 @@ from pathlib import Path
 
 import pytest
 from _pytest.runner import runtestprotocol
-from hypothesis import HealthCheck, Phase, is_hypothesis_test, settings
+from hypothesis import is_hypothesis_test, settings
 from hypothesis.internal.conjecture import providers
 
 from kschedx.cli import garbage_collection
 from kschedx.cli.subcommand import Subcommand
 from kschedx.schedulers.kube import cycle
 from kschedx.schedulers.kube.profile import Profile
+from tests.case_files import GOLDENS
 from tests.questions import QUESTIONS
 from tests.render.schemas import checked
 
-GOLDENS = Path(__file__).parent / "fixtures" / "goldens"
 NOT_QUICK = ("tests/conformance", "tests/judges", "tests/live", "*_laws.py", "test_vectors.py")
 """Folders and files that --quick leaves out: they judge many cases, or test the judges."""
 
@@ -128,26 +128,6 @@ def pytest_configure(config: pytest.Config) -> None:
         # Hypothesis draws constants of the modules that are loaded, and so depends on earlier
         # tests.
         pytest.MonkeyPatch().setattr(providers, "_get_local_constants", providers.Constants)
-
-
-def costly_law(*, examples: int, random_examples: int) -> settings:
-    """Settings for a law that takes long: few examples unless --random-laws is given."""
-    return settings(
-        max_examples=examples if settings().derandomize else random_examples,
-        phases=[Phase.explicit, Phase.reuse, Phase.generate],
-        suppress_health_check=[HealthCheck.too_slow, HealthCheck.function_scoped_fixture],
-    )
-
-
-def conditional_law(*, examples: int) -> settings:
-    """Settings for a law whose `assume` rejects most draws; `examples` counts the accepted ones.
-
-    Hypothesis fails the law if it accepts none.
-    """
-    return settings(
-        max_examples=examples,
-        suppress_health_check=[HealthCheck.too_slow, HealthCheck.filter_too_much],
-    )
 
 
 @pytest.fixture

@@ -7,19 +7,19 @@ import pytest
 
 from tests import case_files
 from tests.case_files import FIXTURES, Documented, ReportCase, read_case
-from tests.cases import expected, test_autoscaler, test_volcano
+from tests.cases import expected, expected_autoscaler, expected_volcano
 from tests.questions import QUESTIONS, REPORTS
 
 TESTS = Path(__file__).parent
 READERS = {
-    case_files.ReportCase: ("incidents/test_reports.py", "questions.py"),
-    case_files.IncidentCase: ("incidents/test_incidents.py", "questions.py"),
+    case_files.ReportCase: ("cases/test_reports.py", "questions.py"),
+    case_files.IncidentCase: ("cases/test_incidents.py", "questions.py"),
     case_files.KueueCase: ("answers/test_admission.py", "questions.py"),
     case_files.UpgradeCase: ("simulate/test_cases.py",),
     case_files.Optimum: ("fixes/test_moves.py",),
     expected.Expected: ("cases/test_cases.py",),
-    test_autoscaler.Expected: ("cases/test_autoscaler.py",),
-    test_volcano.Expected: ("cases/test_volcano.py",),
+    expected_autoscaler.Expected: ("cases/test_autoscaler.py",),
+    expected_volcano.Expected: ("cases/test_volcano.py",),
 }
 """The modules that read each kind of case."""
 MINIMAL = 'args = ["why"]\ntruth = "Nothing is wrong."\n'
@@ -82,5 +82,5 @@ def test_every_cluster_of_a_report_or_an_incident_is_asked_about():
 def test_every_case_folder_has_its_expectations():
     assert folders_in("cases") == {*expected.EXPECTED, *case_files.UPGRADE_CASES}
     assert folders_in("kueue") == set(case_files.KUEUE_CASES)
-    assert folders_in("autoscaler") == set(test_autoscaler.EXPECTED)
-    assert folders_in("volcano") == set(test_volcano.EXPECTED)
+    assert folders_in("autoscaler") == set(expected_autoscaler.EXPECTED)
+    assert folders_in("volcano") == set(expected_volcano.EXPECTED)

@@ -178,6 +178,16 @@ def test_no_module_has_a_generic_name() -> None:
     ] == []
 
 
+def test_no_test_imports_another() -> None:
+    """What tests share is in a module whose name does not begin with test_."""
+    assert [
+        f"{place(path)}: {module}"
+        for path in modules(ROOT / "tests")
+        for module, name in outline(path).imports
+        if re.search(r"^tests\b.*\.(test_|conftest)", f"{module}.{name}")
+    ] == []
+
+
 def reason_codes() -> list[tuple[str, str]]:
     """Every `code = "..."` of a class below kschedx, with its place."""
     return [(code, place(path)) for path in modules(PACKAGE) for code in outline(path).codes]

@@ -14,7 +14,7 @@ from kschedx.explain.kueue.clauses import gap
 from kschedx.kueue.results import KueueGap, UncheckedPart
 from kschedx.snapshot.files.yaml_values import read_value
 from tests.case_files import KUEUE_CASES as CASES
-from tests.incidents.test_reports import first_lines, matched, numbered_fixes, unmatched
+from tests.cases.patterns import first_lines, matched, numbered_fixes, unmatched
 from tests.questions import KUEUE, QUESTIONS, ask
 from tests.screens import Screen, flat
 

@@ -109,7 +109,9 @@ def test_equal_pods_that_are_too_large_get_no_example_but_the_room_of_today() ->
 
 
 def test_fix_says_that_a_container_is_an_init_container() -> None:
-    assert "init container migrate" in case("incidents/O10").fixes[1].action
+    assert (
+        "init container migrate" in case("incidents/sidecar-beside-init-container").fixes[1].action
+    )
 
 
 def test_outlook_of_a_running_rollout_counts_the_old_pods_that_serve() -> None:

@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from tests.answers.test_operator_pods import NODES, specs, with_additions
+from tests.answers.operator_clusters import NODES, specs, with_additions
 from tests.questions import ask
 from tests.simulate import operators
 from tests.simulate.operators import ECK, resource

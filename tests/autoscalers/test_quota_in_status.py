@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kschedx.cli.main import run
-from tests.autoscalers.test_cloud_commands import gke, pod, status
+from tests.autoscalers.cloud_clusters import gke, pod, status
 
 
 @pytest.mark.parametrize("option", [None, "--complete", "--redact"])

@@ -1,0 +1,1 @@
+"""Whole answers about small clusters. tests/fixtures/README.md says how the cases differ."""

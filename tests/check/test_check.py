@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.check.findings import Severity
 from kschedx.check.settings import CheckSettings
-from tests.check.rules.cases import (
+from tests.check.rules.objects import (
     CLAIM,
     RECREATED,
     SET,

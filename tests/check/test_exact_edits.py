@@ -3,9 +3,9 @@
 import pytest
 
 from kschedx.rows.row import Label
-from tests.check.rules.cases import TWO
+from tests.check.rules.every_case import CASES, report_of
+from tests.check.rules.objects import TWO
 from tests.check.sets import budget, cluster, manifests, node, report, workload
-from tests.check.test_form import CASES, report_of
 
 RULES = ("api-not-served", "blocks-drain", "claim-deleted", "never-starts", "replicas-reset")
 

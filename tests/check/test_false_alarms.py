@@ -8,7 +8,7 @@ import pytest
 from kschedx.cli.main import run
 from kschedx.snapshot.admission.merge import fields_of
 from tests.check.sets import budget, document, existing_set, node, workload
-from tests.upgrades.objects import HELM, value
+from tests.check.upgrades.objects import HELM, value
 
 WEB = workload("Deployment", "web", 1, "1")
 SIZE = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "${SIZE:=5Gi}"}}}

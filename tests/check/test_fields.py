@@ -11,7 +11,7 @@ import yaml
 from kschedx.check.suspects import BY_DIAGNOSIS
 from kschedx.explain.diagnoses.table import pod_diagnoses
 from kschedx.snapshot.files import field_positions
-from tests.check.rules.cases import CLAIM, TWO, USES_CLAIM, claim, quota
+from tests.check.rules.objects import CLAIM, TWO, USES_CLAIM, claim, quota
 from tests.check.sets import budget, cluster, manifests, node, report, workload
 from tests.questions import ask
 

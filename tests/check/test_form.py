@@ -1,47 +1,16 @@
 """The findings of every rule's cases follow the form of an answer."""
 
-import importlib
 import re
-from pathlib import Path
 
 import pytest
 
-from kschedx.answers.check import check
-from kschedx.answers.setup import set_up
 from kschedx.base.record import replace
-from kschedx.check.delivery import ManifestChange
-from kschedx.check.rules.table import RULE
-from kschedx.check.settings import CheckSettings
 from kschedx.render.text.check import render_check
 from kschedx.render.text.page import PIPE_WIDTH, Style
-from kschedx.schedulers.choice import SchedulerChoice
-from kschedx.snapshot.files.manifests import read_manifests
-from tests.check.rules.cases import TWO
-from tests.check.sets import manifests, report
+from tests.check.rules.every_case import CASES, report_of
 from tests.form import form_faults, too_wide
 from tests.questions import answer_to
 from tests.screens import Screen
-
-CASES = {
-    (code, name): case
-    for code in RULE
-    for name, case in importlib.import_module(
-        f"tests.check.rules.test_{code.replace('-', '_')}"
-    ).CASES.items()
-    if case[-1]
-}
-
-
-def report_of(code, name):
-    first, second, _ = CASES[code, name]
-    if code == "not-rendered":
-        Path("app").mkdir()
-        Path("app", first).write_text(second)
-        return report(TWO, read_manifests(["app"]))
-    if code == "unknown-field":
-        setup = set_up(SchedulerChoice("legacy"), first.version)
-        return check(first, ManifestChange(manifests(*second)), setup)
-    return report(first, manifests(*second), CheckSettings(node_loss=code == "cannot-lose-a-node"))
 
 
 @pytest.mark.parametrize(("code", "name"), CASES)

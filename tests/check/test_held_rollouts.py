@@ -4,10 +4,10 @@ import copy
 
 import pytest
 
-from tests.check.test_custom_resources import NODES, elasticsearch
+from tests.check.resources import NODES, elasticsearch
 from tests.screens import flat
+from tests.simulate.custom_workloads import clone_set, hooked
 from tests.simulate.operators import eck
-from tests.simulate.test_cloneset import clone_set, hooked
 
 STRICT = ("--fail-on", "not-checked")
 

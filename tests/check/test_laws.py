@@ -19,7 +19,7 @@ from tests.check.sets import (
     running,
     workload,
 )
-from tests.conftest import costly_law
+from tests.laws import costly_law
 
 CLUSTER = cluster(
     node("a"), node("b"), existing_set("s0", "2", "a", "b"), running("waits", "2", "")

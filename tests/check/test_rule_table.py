@@ -46,10 +46,11 @@ def test_code_is_the_name_of_the_file_in_kebab_case(code: str) -> None:
 @pytest.mark.parametrize("code", RULE)
 def test_rule_has_a_case_that_triggers_it(code: str) -> None:
     """A case ends with its expected findings, each of which begins with the rule's code."""
-    tests = importlib.import_module(f"tests.check.rules.test_{module_name(code)}")
+    cases = importlib.import_module(f"tests.check.rules.cases.{module_name(code)}").CASES
+    tests = Path(__file__).parent / "rules" / f"test_{module_name(code)}.py"
 
-    assert callable(tests.test_findings)
-    assert code in {finding[0] for *_, expected in tests.CASES.values() for finding in expected}
+    assert "def test_findings(" in tests.read_text()
+    assert code in {finding[0] for *_, expected in cases.values() for finding in expected}
 
 
 def test_table_in_the_docs_is_current() -> None:

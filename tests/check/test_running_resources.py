@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.check.test_custom_resources import (
+from tests.check.resources import (
     NEW,
     NODES,
     RUNNING,
@@ -19,7 +19,7 @@ from tests.check.test_custom_resources import (
     running_pods,
     zalando,
 )
-from tests.ecosystem.test_products import items_of
+from tests.ecosystem.products import items_of
 from tests.simulate import operators
 from tests.simulate.clusters import node, pod, stateful_set
 

@@ -6,7 +6,7 @@ import re
 import pytest
 
 from kschedx.check.operated import MAX_STAGES
-from tests.check.test_custom_resources import NODES, TAINTED, TOLERATIONS, cpu
+from tests.check.resources import NODES, TAINTED, TOLERATIONS, cpu
 from tests.simulate.clusters import pod
 from tests.simulate.operators import owned, resource
 

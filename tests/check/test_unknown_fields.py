@@ -6,7 +6,7 @@ import json
 import pytest
 
 from kschedx.snapshot.custom_resources import value_at
-from tests.check.test_custom_resources import NEW, NODES, postgres
+from tests.check.resources import NEW, NODES, postgres
 from tests.simulate import operators
 from tests.simulate.custom_workloads import leader_worker_set
 

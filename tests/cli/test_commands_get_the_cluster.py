@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kschedx.snapshot.live.access import Access
-from tests.cli.test_footer import Server
+from tests.cli.named_server import Server
 from tests.questions import ask
 from tests.simulate.clusters import budget, deployment, node, pod
 from tests.simulate.operators import owned

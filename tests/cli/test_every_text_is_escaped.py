@@ -16,8 +16,8 @@ from hypothesis import strategies as st
 
 from kschedx.cli.main import run
 from kschedx.snapshot.files.yaml_values import documents
-from tests.conftest import costly_law
 from tests.every_field import cluster, with_readable_namespaces
+from tests.laws import costly_law
 
 HOSTILE: Final = (
     "\x1b]0;owned\x07",

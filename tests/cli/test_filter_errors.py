@@ -2,6 +2,7 @@
 
 import itertools
 from collections.abc import Callable, Iterable
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +16,6 @@ from kschedx.cluster.node_view import NodeView
 from kschedx.engine.plugin import CycleError
 from kschedx.schedulers.kube.plugins.dynamic_resources import DynamicResources
 from kschedx.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
-from tests.cli.test_watch import NOW
 from tests.questions import shared_reading
 
 HOSTILE = Path(__file__).parents[1] / "fixtures" / "hostile"
@@ -38,7 +38,7 @@ VIEWS = [
 def failures(file: str, pod: str, node: str, views: Iterable[str] = VIEWS) -> list[str]:
     lines = (view.replace("POD", pod).replace("NODE", node) for view in views)
     failed = [line for line in lines if run([*line.split(), "-q", "-f", file]) == 4]
-    watch(*read(Sources([file]), Display(quiet=True)), None, NOW)
+    watch(*read(Sources([file]), Display(quiet=True)), None, datetime(2026, 1, 1, tzinfo=UTC))
     return failed
 
 

@@ -7,9 +7,9 @@ import sys
 import pytest
 
 from kschedx.snapshot.live.access import Access
+from tests.cli.named_server import Server
 from tests.questions import ask
 from tests.simulate.clusters import deployment, node, pod
-from tests.snapshot.live.listing_server import ListingServer
 from tests.snapshot.live.tls_server import write_kubeconfig
 
 RUNNING = [node("n1"), node("n2"), *deployment("web", "1", "n1")]
@@ -26,11 +26,6 @@ QUESTIONS = {
     "a failed check": (RUNNING, "check large.json"),
     "a comment": (RUNNING, "check large.json -o markdown"),
 }
-
-
-class Server(ListingServer):
-    def close(self):
-        pass
 
 
 @pytest.fixture(params=["prod.json", "standard input", "context test"])

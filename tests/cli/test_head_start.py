@@ -14,7 +14,7 @@ from kschedx.snapshot.files import parts
 from kschedx.snapshot.live import lister
 from kschedx.snapshot.live.access import Access
 from kschedx.snapshot.live.client import HttpResponse
-from tests.snapshot.live.test_read import lost
+from tests.snapshot.live.scripted_server import lost
 
 BLOCK = 20_000
 KUBECONFIG = {

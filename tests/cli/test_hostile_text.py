@@ -22,17 +22,11 @@ from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatTo
 from kschedx.reports.printable import printable_report
 from kschedx.rows.row import Label, Row
 from tests.builders import RELEASE, setup
+from tests.cli.hostile_text import BAD, CI_COMMAND
 from tests.loading import load
 from tests.questions import ask
 from tests.screens import Screen
 from tests.simulate.clusters import Raw, node, pod, stateful_set
-
-BAD = (
-    "\x1b]0;owned\x07\r\n::error::forged\n\u202egnp.exe $(touch owned); `id` | <script>"
-    " ::add-mask::e ##[error]e ##vso[task.prependpath]e ##teamcity[buildStop]"
-)
-"""Steers a terminal, commands a CI server, reorders text, and runs code if a shell sees it."""
-CI_COMMAND = re.compile(r"::error::forged|::add-mask|##\w*\[")
 
 
 @pytest.fixture

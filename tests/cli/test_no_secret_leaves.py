@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import json
 import random
-import re
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any, Final
@@ -14,47 +13,20 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from kschedx.base.credentials import without_credentials
-from kschedx.cli.main import run
 from kschedx.cluster.revisions import TEMPLATE_FACTS
 from kschedx.ecosystem.operators import POD_SPEC, Scalar
-from kschedx.snapshot.allow_list import ANNOTATIONS, Text
+from kschedx.snapshot.allow_list import ANNOTATIONS
 from kschedx.snapshot.custom_resources import shape_of
 from kschedx.snapshot.kinds import OPERATED, Kind
 from kschedx.snapshot.other_objects import KIND_NAMES
-from tests.conftest import GOLDENS, costly_law
-from tests.every_field import Objects, all_kinds, cluster, schema, with_readable_namespaces
+from tests.case_files import GOLDENS
+from tests.cli.secrets import SHAPES, TEXTS, Secrets, _is_number, saved
+from tests.every_field import Objects, all_kinds, cluster
+from tests.laws import costly_law
 from tests.questions import ask
 from tests.snapshot.rollouts import owned_rollout, stuck_rollout
 
-TEXTS: Final = "snapshot/texts.txt"
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
-
-
-class Secrets:
-    """Makes a secret for each field, and finds the fields whose secrets are in a text."""
-
-    def __init__(self, before: str = "", after: str = "", *, digits: bool = False) -> None:
-        """`before` and `after` surround each secret; `digits`: it has only digits."""
-        self._shape = ("{:08}731" if digits else f"{before}qz{{}}zq{after}").format
-        self._find = re.compile(r"(\d{8})731" if digits else r"qz(\d+)zq")
-        self._digits = digits
-        self._fields: list[str] = []
-
-    def text(self, field: str) -> str:
-        self._fields.append(field)
-        if self._digits and _is_number(field):
-            return "50%"
-        return self._shape(len(self._fields) - 1)
-
-    def fields_in(self, text: str) -> set[str]:
-        return {self._fields[int(number)] for number in self._find.findall(text)}
-
-
-def _is_number(field: str) -> bool:
-    kind, _, name = field.rpartition(".")
-    annotation = ANNOTATIONS.get(field.removeprefix("annotation "))
-    is_amount = annotation in (Text.NUMBER, Text.QUANTITY)
-    return is_amount or schema().get(kind, {}).get(name) == "int-or-string"
 
 
 def dump(items: list[dict[str, Any]], text: Callable[[str], str]) -> dict[str, Any]:
@@ -79,13 +51,6 @@ def one_of_each_kind(text: Callable[[str], str]) -> dict[str, Any]:
     return dump([*items, {"apiVersion": "v1", "kind": "Pod", "metadata": waiting}], text)
 
 
-def saved(content: dict[str, Any], folder: Path, *options: str) -> str:
-    source, file = folder / "all.json", folder / "s.json"
-    source.write_text(json.dumps(content | {"items": with_readable_namespaces(content["items"])}))
-    assert run(["snapshot", str(file), "-f", str(source), *options]) == 0
-    return file.read_text()
-
-
 def test_fields_with_text_in_a_snapshot_equal_the_golden_list(
     tmp_path: Path, golden: Callable[[str, str], None]
 ) -> None:
@@ -102,27 +67,6 @@ def test_a_redacted_snapshot_contains_no_text_of_any_field(digits: bool, tmp_pat
     written = saved(one_of_each_kind(secrets.text), tmp_path, "--redact")
 
     assert secrets.fields_in(written) == set()
-
-
-SHAPES = st.sampled_from(
-    [
-        "",
-        "a",
-        "-",
-        "/",
-        "__",
-        ":",
-        "@",
-        ",",
-        "!",
-        "requests.",
-        "kubernetes.io/",
-        "5%",
-        "é",
-        '"\\',
-        " ",
-    ]
-)
 
 
 @costly_law(examples=20, random_examples=500)

@@ -10,7 +10,9 @@ import pytest
 from kschedx.cli.main import run
 from kschedx.snapshot.files.yaml_values import read_value
 
-CLUSTER = Path(__file__).parents[1] / "fixtures" / "incidents" / "O10.json"
+CLUSTER = (
+    Path(__file__).parents[1] / "fixtures" / "incidents" / "sidecar-beside-init-container.json"
+)
 ASK = ["why", "default/shop-6c9f8d7b5c-941b8", "-f", str(CLUSTER), "--complete", "-q"]
 
 

@@ -4,11 +4,13 @@ Read of a record are its id, before, taken_at and action.
 """
 
 import argparse
+import gzip
 import json
 import math
 import sys
 from collections.abc import Mapping, Sequence
 from fractions import Fraction
+from pathlib import Path
 from typing import Any
 
 import msgspec
@@ -147,3 +149,11 @@ def main() -> None:
 
 if __name__ == "__main__":
     main()
+
+
+RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance"
+
+
+def records(name: str) -> list[Mapping[str, Any]]:
+    with gzip.open(RECORDED / name, "rt") as lines:
+        return [json.loads(line) for line in lines]

@@ -13,7 +13,7 @@ from kschedx.engine.causes.cause import FilterResult
 from kschedx.engine.plugin import CycleError
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.conformance.replay import Case
-from tests.conformance.test_vectors import CASES
+from tests.conformance.vectors import CASES
 from tests.loading import snapshot_from_objects
 
 FAMILIES = sorted(path.name.partition(".")[0] for path in CASES.glob("*.cases.jsonl.gz"))

@@ -15,8 +15,7 @@ from kschedx.cluster.clock import Timing
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.scenarios.drain.description import describe
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
-from tests.conformance.drains import maintenance_of
-from tests.conformance.test_drains import records
+from tests.conformance.drains import maintenance_of, records
 
 RECORDS = {record["id"]: record for record in records("drains-1.35.jsonl.gz")}
 

@@ -1,23 +1,13 @@
 """Every recorded drain and node upgrade ends in the simulation as on the real control plane."""
 
-import gzip
-import json
 from collections.abc import Mapping
-from pathlib import Path
 from typing import Any
 
 import pytest
 
-from tests.conformance.drains import simulate
+from tests.conformance.drains import records, simulate
 from tests.judges.live.compare_drains import differences
 from tests.judges.live.unwell_drains import verdict
-
-RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance"
-
-
-def records(name: str) -> list[Mapping[str, Any]]:
-    with gzip.open(RECORDED / name, "rt") as lines:
-        return [json.loads(line) for line in lines]
 
 
 @pytest.mark.parametrize("record", records("drains-1.35.jsonl.gz"), ids=lambda record: record["id"])

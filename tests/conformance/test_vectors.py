@@ -2,16 +2,14 @@
 
 import gzip
 from collections import Counter
-from pathlib import Path
 from typing import Final
 
 import msgspec
 import pytest
 
+from tests.conformance.vectors import CASES, VECTORS
 from tests.judges.kube_scheduler.compare import Object, differences, lines
 
-VECTORS: Final = Path(__file__).parents[1] / "fixtures" / "conformance"
-CASES: Final = VECTORS / "kube-1.35"  # the other versions judge the first of the same cases
 PATCHES: Final = {
     "1.30": "1.30.14",
     "1.31": "1.31.14",

@@ -88,3 +88,30 @@ class Asker:
         """The rules that report something."""
         report = self.ask(cluster, "check", self.write("manifest.json", [manifest]))
         return {finding["rule"] for finding in report["findings"]}
+
+
+def running_web(node: str) -> list[Raw]:
+    """A Deployment whose only pod fills a node."""
+    web = deployment(pod_spec())
+    web["metadata"]["uid"] = "web"
+    labels = {"app": "web", "pod-template-hash": "a"}
+
+    def owned_by(kind: str, name: str) -> Raw:
+        owner = {
+            "apiVersion": "apps/v1",
+            "kind": kind,
+            "name": name,
+            "uid": name,
+            "controller": True,
+        }
+        return {"labels": labels, "ownerReferences": [owner]}
+
+    replica_set = {**web["spec"], "template": {"metadata": {"labels": labels}, "spec": pod_spec()}}
+    machine, pod = full_node(node)
+    pod["metadata"] |= owned_by("ReplicaSet", "web-a")
+    return [
+        machine,
+        pod,
+        web,
+        item("apps/v1", "ReplicaSet", "web-a", owned_by("Deployment", "web"), spec=replica_set),
+    ]

@@ -6,7 +6,17 @@ from typing import Any
 
 import pytest
 
-from tests.ecosystem.clouds import ZONE, Asker, Raw, deployment, full_node, item, pending, pod_spec
+from tests.ecosystem.clouds import (
+    ZONE,
+    Asker,
+    Raw,
+    deployment,
+    full_node,
+    item,
+    pending,
+    pod_spec,
+    running_web,
+)
 
 POOL = "cloud.google.com/gke-nodepool"
 UUID = "0cc8a1b2-51d2-f0e1-9a3c-7b6d5e4f3a2b"
@@ -203,33 +213,6 @@ def test_labels_of_pools_are_no_sign_of_an_autoscaler(asker: Asker) -> None:
 
     assert asker.why([*cluster, pending(pod_spec())])["scaleUp"] is None
     assert asker.check(cluster, deployment(pod_spec())) == {"unschedulable"}
-
-
-def running_web(node: str) -> list[Raw]:
-    """A Deployment whose only pod fills a node."""
-    web = deployment(pod_spec())
-    web["metadata"]["uid"] = "web"
-    labels = {"app": "web", "pod-template-hash": "a"}
-
-    def owned_by(kind: str, name: str) -> Raw:
-        owner = {
-            "apiVersion": "apps/v1",
-            "kind": kind,
-            "name": name,
-            "uid": name,
-            "controller": True,
-        }
-        return {"labels": labels, "ownerReferences": [owner]}
-
-    replica_set = {**web["spec"], "template": {"metadata": {"labels": labels}, "spec": pod_spec()}}
-    machine, pod = full_node(node)
-    pod["metadata"] |= owned_by("ReplicaSet", "web-a")
-    return [
-        machine,
-        pod,
-        web,
-        item("apps/v1", "ReplicaSet", "web-a", owned_by("Deployment", "web"), spec=replica_set),
-    ]
 
 
 @pytest.mark.parametrize(("node", "outcome"), [("n1", "deadlock"), ("gk3-prod-a", "not-checked")])

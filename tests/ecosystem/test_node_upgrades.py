@@ -6,8 +6,7 @@ from kschedx.answers.drain import DrainPlan
 from kschedx.answers.node_upgrades import UpgradeSettings, upgrade_plan
 from kschedx.cli.main import run
 from tests.builders import node, snapshot
-from tests.ecosystem.clouds import ZONE, Asker, full_node
-from tests.ecosystem.test_node_groups import running_web
+from tests.ecosystem.clouds import ZONE, Asker, full_node, running_web
 
 
 @pytest.mark.parametrize(

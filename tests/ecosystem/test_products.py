@@ -8,14 +8,10 @@ import pytest
 
 from kschedx.snapshot.custom_resources import TYPES
 from kschedx.snapshot.files.convert import convert
-from tests.questions import FIXTURES, ask
+from tests.ecosystem.products import CASES, items_of
+from tests.questions import ask
 
-CASES = FIXTURES / "products"
 OVERRIDE = "spec.override.statefulSet.spec.template.spec"
-
-
-def items_of(name: str) -> list[Any]:
-    return json.loads((CASES / f"{name}.json").read_text())["items"]
 
 
 @pytest.fixture(params=["file", "snapshot"])

@@ -12,14 +12,11 @@ from kschedx.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.cluster.template_differences import TemplateDifferences
 from kschedx.explain.explanation import Explanation
-from kschedx.fixes.edits.edit import PodEdit
-from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.placement import DropPodAffinity
 from tests.builders import cluster, node, pod, replay, snapshot
 from tests.explain.cards import parts_of
+from tests.explain.placement_rules import HOSTNAME, affinity, spread, template_changes
 
-HOSTNAME = "kubernetes.io/hostname"
-REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 OWNED = {"ownerReferences": [{"kind": "ReplicaSet", "name": "web", "controller": True}]}
 TAINT = {"key": "team", "value": "a", "effect": "NoSchedule"}
 MAIN = {"name": "main", "resources": {"requests": {"cpu": "1"}}}
@@ -29,17 +26,6 @@ OPENSHIFT = node(labels={"node.openshift.io/os_id": "rhcos"})
 
 def made(kind: type[Object], name: str, metadata: dict | None = None, **fields: Any) -> Any:
     return msgspec.convert({"metadata": {"name": name, **(metadata or {})}, **fields}, kind)
-
-
-def affinity(side: str, app: str, **more: Any) -> dict[str, Any]:
-    term = {"topologyKey": HOSTNAME, "labelSelector": {"matchLabels": {"app": app}}, **more}
-    return {"affinity": {side: {REQUIRED: [term]}}}
-
-
-def spread(key: str, **more: Any) -> dict[str, Any]:
-    selector = {"labelSelector": {"matchLabels": {"app": "web"}}}
-    rule = {"topologyKey": key, "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule", **selector}
-    return {"topologySpreadConstraints": [rule | more]}
 
 
 def workload(written: dict, actual: dict, generation: int = 1) -> tuple[ReplicaSet, Pod]:
@@ -76,15 +62,6 @@ ADDED = {
         (node(labels={"pool": "a"}), FULL[1], node("n2")),
     ),
 }
-
-
-def template_changes(explanation: Explanation) -> list[str]:
-    return [
-        edit.message
-        for fix in explanation.fixes.items
-        for edit in fix.edits
-        if isinstance(edit, PodEdit) or (isinstance(edit, ManualStep) and edit.in_template)
-    ]
 
 
 @pytest.mark.parametrize("rule", ADDED)

@@ -4,39 +4,17 @@ from typing import Any
 
 import pytest
 
-from kschedx.api.pod import Pod
 from kschedx.api.workloads.leaderworkerset import EXCLUSIVE_TOPOLOGY, GROUP_KEY_LABEL
 from kschedx.api.workloads.workload import REVISION_LABEL, ROLLOUT_HASH_LABEL
 from kschedx.explain.explanation import Explanation
-from tests.builders import replay
 from tests.explain.cards import parts_of
-from tests.explain.test_foreign_rules import HOSTNAME, REQUIRED, affinity, spread, template_changes
+from tests.explain.custom_kinds import explained, group, said
+from tests.explain.placement_rules import HOSTNAME, REQUIRED, affinity, spread, template_changes
 from tests.simulate.argo_clusters import canary, rollout, updating
-from tests.simulate.clusters import Raw, cluster, node
-from tests.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set, with_claims
+from tests.simulate.clusters import Raw
+from tests.simulate.custom_workloads import advanced_set, clone_set, with_claims
 
 WEBHOOK = "webhook or policy that adds"
-
-
-def group(*conditions: str, **more: Any) -> list[Raw]:
-    """LeaderWorkerSet web, changed since its creation, whose only worker waits."""
-    objects = leader_worker_set("1", ("n1", ""), **more)
-    objects[0]["metadata"]["generation"] = 2
-    objects[0]["status"] = {"conditions": [{"type": c, "status": "True"} for c in conditions]}
-    return objects
-
-
-def explained(objects: list[Raw], *nodes: Raw, **spec: Any) -> Explanation:
-    """Explain the waiting pod, after `spec` is added to it alone."""
-    waiting = next(o for o in objects if o["kind"] == "Pod" and not o["spec"].get("nodeName"))
-    waiting["spec"] = {**waiting["spec"], **spec}
-    held = cluster(objects, *(nodes or [node("n1")]))
-    pod = held.all(Pod)[f"default/{waiting['metadata']['name']}"]
-    return replay(held).explain(pod, with_fixes=True).explanation
-
-
-def said(answer: Explanation) -> str:
-    return " ".join((*answer.diagnosis.story, *(fix.text for fix in answer.fixes.items)))
 
 
 def term(key: str, label: str, *values: str) -> Raw:

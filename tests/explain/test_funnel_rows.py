@@ -2,7 +2,7 @@
 
 from tests.builders import node, pod
 from tests.explain.cards import parts_of
-from tests.explain.diagnoses.test_usable_advice import answer
+from tests.explain.diagnoses.answers import answer
 
 
 def test_nodes_that_lack_the_same_label_share_a_row() -> None:

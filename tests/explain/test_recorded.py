@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.explain.reported.recorded import recorded_message
 from tests.builders import pod
-from tests.schedulers.kube.test_wording import TEXTS
+from tests.schedulers.kube.texts import TEXTS
 
 WAITING = {"type": "PodScheduled", "status": "False"}
 

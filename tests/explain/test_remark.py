@@ -7,20 +7,20 @@ import kschedx.explain
 from kschedx.explain.remark import NAMED_OBJECTS
 from tests.builders import node, snapshot
 from tests.explain.diagnoses import (
-    test_capacity_facts,
-    test_devices_facts,
-    test_placement_facts,
-    test_scheduler_facts,
-    test_storage_facts,
+    capacity_facts,
+    devices_facts,
+    placement_facts,
+    scheduler_facts,
+    storage_facts,
 )
 from tests.explain.diagnoses.remarked import remarks_of, wanted
 
 FAMILIES = (
-    test_capacity_facts,
-    test_devices_facts,
-    test_placement_facts,
-    test_scheduler_facts,
-    test_storage_facts,
+    capacity_facts,
+    devices_facts,
+    placement_facts,
+    scheduler_facts,
+    storage_facts,
 )
 TESTED_ELSEWHERE = {"kinds-not-read", "device-claim-full", "unknown-fields"}
 """In diagnoses/test_devices.py, and in tests/schedulers/legacy/test_unknown_fields.py."""

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.autoscalers.test_node_pool_fixes import NOW, ZONE, item, node_pool
+from tests.autoscalers.node_pools import NOW, ZONE, item, node_pool
 from tests.explain.cards import parts_of
 from tests.questions import ask
 from tests.simulate.clusters import budget, deployment, node, pod, stateful_set

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from kschedx.snapshot.files.yaml_values import read_value
-from tests.explain.diagnoses import test_storage as storage
+from tests.explain.diagnoses import storage_cases as storage
 from tests.kueue import objects as kueue
 from tests.questions import FIXTURES, ask
 from tests.screens import flat

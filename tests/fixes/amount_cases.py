@@ -3,7 +3,7 @@
 import copy
 from typing import NamedTuple
 
-from tests.autoscalers.test_node_group_cases import CASES, CLUSTERS
+from tests.autoscalers.node_group_cases import CASES, CLUSTERS
 from tests.kueue import objects as kueue
 from tests.schedulers.volcano import objects as volcano
 from tests.simulate.clusters import budget, deployment, node, pod, spread_over_nodes, stateful_set

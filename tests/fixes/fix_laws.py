@@ -146,7 +146,7 @@ def unkept(asked: Asked) -> Iterator[str]:
     """Fixes that do not work as they say when they are followed with kubectl."""
     for fix in asked.fixes:
         if isinstance(fix.edits[0], ReduceReplicas):
-            continue  # it places no pod; tests/incidents follows it
+            continue  # it places no pod; tests/cases follows it
         held = Objects(asked.case["objects"], asked.case["pod"])
         for edit, step in zip(fix.edits, fix.steps, strict=False):
             if isinstance(edit, MovePod):

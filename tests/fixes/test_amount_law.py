@@ -18,7 +18,7 @@ from kschedx.fixes import edits
 from kschedx.fixes.edits.edit import Edit
 from tests.case_files import FIXTURES, UPGRADE_CASES
 from tests.cases.clusters import cluster_file
-from tests.cases.test_volcano import CASES, EXPECTED
+from tests.cases.expected_volcano import CASES, EXPECTED
 from tests.fixes.amount_cases import BUILT, JOB, KUEUE, Case, job
 from tests.fixes.amount_witness import Witness
 from tests.kueue import objects as kueue

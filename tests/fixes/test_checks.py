@@ -21,7 +21,10 @@ def fixes_of(name):
 @pytest.mark.parametrize(
     ("name", "lines"),
     [
-        ("incidents/O14", "+ sidecar.istio.io/proxyCPU: 1400m"),  # 1500m free, 100m for the app
+        (
+            "incidents/injected-sidecar-too-large",
+            "+ sidecar.istio.io/proxyCPU: 1400m",
+        ),  # 1500m free, 100m for the app
         ("incidents/rollout-paused", '- cpu: "6" + cpu: "4"'),
         ("reports/daemon-set-selector-in-wrong-case", "+ kubernetes.io/os: linux"),
         ("kueue/gated-pods-of-a-deployment", "+ kueue.x-k8s.io/queue-name: spare"),
@@ -91,7 +94,7 @@ def test_missing_claim_is_created_with_a_placeholder_for_its_size():
 
 
 def test_higher_quota_names_the_limit_that_the_next_rollout_needs():
-    fix = fixes_of("incidents/O06")[0]
+    fix = fixes_of("incidents/quota-refuses-third-pod")[0]
 
     assert (fix.action[-4:], fix.rows["Note"][-17:]) == ("to 6", "requests.cpu is 8")
 

@@ -7,7 +7,7 @@ import pytest
 
 from kschedx.api.other_object import OtherObject
 from kschedx.snapshot.live.read import read_cluster
-from tests.fixes.test_lasting import ARGO, HELM, lower_request, write_cluster
+from tests.fixes.managed import ARGO, HELM, lower_request, write_cluster
 from tests.questions import ask
 from tests.simulate.clusters import stateful_set
 from tests.snapshot.live.listing_server import ListingServer

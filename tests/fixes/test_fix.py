@@ -153,7 +153,7 @@ def test_command_that_only_reads_is_not_given_as_a_change() -> None:
 
 
 def test_pods_that_a_quota_forbids_get_a_next_step() -> None:
-    fix = Screen.of(ask(*QUESTIONS["incidents/O06"]).out).fixes[0]
+    fix = Screen.of(ask(*QUESTIONS["incidents/quota-refuses-third-pod"]).out).fixes[0]
 
     assert re.search("requests.cpu .*ResourceQuota team .* 6", fix.action)
     assert fix.commands[0].startswith("kubectl patch resourcequota/team -n team")

@@ -5,67 +5,20 @@ from pathlib import Path
 
 import pytest
 
-from tests.questions import QUESTIONS, Answer, ask
+from tests.fixes.managed import (
+    ARGO,
+    HELM,
+    fixes_of,
+    lower_request,
+    owned_by,
+    why,
+    write_cluster,
+)
+from tests.questions import QUESTIONS, ask
 from tests.screens import Screen
 from tests.simulate import clusters, drains
 
-ARGO = "argocd.argoproj.io/tracking-id"
 FLUX = "kustomize.toolkit.fluxcd.io"
-HELM = {"meta.helm.sh/release-name": "acme", "meta.helm.sh/release-namespace": "shop"}
-SPEC = {
-    "containers": [{"name": "app", "resources": {"requests": {"cpu": "5"}}}],
-    "nodeSelector": {"disk": "ssd"},
-}
-
-
-def owned_by(api_version: str, kind: str, name: str, *, controller: bool = True) -> dict:
-    owner = {"apiVersion": api_version, "kind": kind, "name": name, "controller": controller}
-    return {"ownerReferences": [owner]}
-
-
-def write_cluster(folder: Path, workload: dict | None, pod: dict | None = None) -> str:
-    """Write a cluster with a pod that is too large for one node and does not select the other."""
-    items = [
-        {
-            "apiVersion": "v1",
-            "kind": "Node",
-            "metadata": {"name": name, "labels": {"disk": name}},
-            "status": {"allocatable": {"cpu": cpu, "memory": "8Gi", "pods": "110"}},
-        }
-        for name, cpu in (("ssd", "4"), ("hdd", "8"))
-    ]
-    metadata = {"labels": {"app": "db"}, **owned_by("apps/v1", "StatefulSet", "db"), **(pod or {})}
-    metadata |= {"name": "db-0", "namespace": "shop"}
-    items.append({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": SPEC})
-    if workload is not None:
-        spec = {
-            "podManagementPolicy": "Parallel",
-            "selector": {"matchLabels": {"app": "db"}},
-            "template": {"metadata": {"labels": {"app": "db"}}, "spec": SPEC},
-        }
-        metadata = {"name": "db", "namespace": "shop", **workload}
-        items.append(
-            {"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": metadata, "spec": spec}
-        )
-    path = folder / "cluster.json"
-    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
-    return str(path)
-
-
-def why(path: str, *options: str) -> Answer:
-    items = json.loads(Path(path).read_text())["items"]
-    (metadata,) = (item["metadata"] for item in items if item["kind"] == "Pod")
-    pod = "{namespace}/{name}".format(**metadata)
-    return ask("why", pod, "-f", path, "--complete", "--all-fixes", *options)
-
-
-def fixes_of(path: str) -> list[dict]:
-    report = json.loads(why(path, "-o", "json").out)
-    return report["explanations"][0]["fixes"]["items"]
-
-
-def lower_request(path: str) -> dict:
-    return next(fix for fix in fixes_of(path) if fix["steps"][0]["code"] == "lower-request")
 
 
 def under(fix: dict, label: str) -> str:

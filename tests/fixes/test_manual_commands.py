@@ -9,9 +9,9 @@ from kschedx.explain.diagnoses.workloads.permissions import permission_step
 from kschedx.fixes.edits.manual import LOSES_DATA, NO_COMMAND, ManualStep, reading_step
 from kschedx.fixes.fix import Fix
 from kschedx.snapshot.files.yaml_values import read_value
-from tests.autoscalers import test_cloud_commands as clouds
-from tests.ecosystem.test_products import items_of
-from tests.explain.diagnoses import test_storage as storage
+from tests.autoscalers import cloud_clusters as clouds
+from tests.ecosystem.products import items_of
+from tests.explain.diagnoses import storage_cases as storage
 from tests.form import form_faults
 from tests.questions import FIXTURES, ask
 from tests.screens import Screen

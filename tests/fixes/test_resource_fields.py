@@ -1,11 +1,8 @@
 """`why` names the field for the pod's own set, with or without the custom resource."""
 
-import json
-import re
-
 import pytest
 
-from tests.questions import ask
+from tests.fixes.operated import field_in, why
 from tests.screens import Screen
 from tests.simulate.clusters import node, pod
 from tests.simulate.operators import owned, resource
@@ -20,20 +17,9 @@ OSD = {"app": "rook-ceph-osd", "ceph.rook.io/DeviceSet": "b"}
 SETS = "spec.storage.storageClassDeviceSets"
 
 
-def why(tmp_path, items, *options):
-    path = tmp_path / "cluster.json"
-    path.write_text(json.dumps({"apiVersion": "v1", "kind": "List", "items": items}))
-    return ask("why", "p", "-f", str(path), "--complete", *options).out
-
-
 def in_resource(screen):
     """Return the rows of the first fix on a screen that changes a custom resource."""
     return next(fix.rows for fix in Screen.of(screen).fixes if "In git" in fix.rows)
-
-
-def field_in(text):
-    """Return the field that an In git row names, or the place of its diff."""
-    return re.search(r"(?:field|,) (spec\S*?(?: or \S+?)?)[.:]?(?: |$)(?!or )", text)[1]
 
 
 def device_sets(**fields):

@@ -6,15 +6,14 @@ from typing import Any
 
 import pytest
 
-from tests.explain.test_foreign_rules import affinity
+from tests.explain.placement_rules import affinity
 from tests.questions import ask
 from tests.simulate import operators
 from tests.simulate.argo_clusters import canary, rollout
 from tests.simulate.clusters import Raw, budget
 from tests.simulate.custom_workloads import advanced_set, clone_set
-from tests.simulate.drains import answer, budget_over, pool
+from tests.simulate.drains import CNPG, answer, budget_over, pool, postgres
 from tests.simulate.operators import ECK, resource
-from tests.simulate.test_drain_operators import CNPG, postgres
 
 FIVE = {"requests": {"cpu": "5"}}
 

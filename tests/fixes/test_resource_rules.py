@@ -6,10 +6,10 @@ import pytest
 
 from kschedx.explain.explanation import Explanation
 from kschedx.rows.row import Label
-from tests.explain.test_foreign_rules import HOSTNAME, REQUIRED
-from tests.explain.test_foreign_rules_of_custom_kinds import explained, said
+from tests.explain.custom_kinds import explained, said
+from tests.explain.placement_rules import HOSTNAME, REQUIRED
 from tests.fixes.found import texts
-from tests.fixes.test_resource_fields import field_in, why
+from tests.fixes.operated import field_in, why
 from tests.screens import flat
 from tests.simulate import operators
 from tests.simulate.clusters import Raw, deployment, node, pod

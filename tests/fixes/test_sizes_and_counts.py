@@ -3,7 +3,7 @@
 import pytest
 
 from kschedx.base.words import best_names
-from tests.explain.test_foreign_rules_of_custom_kinds import explained, said
+from tests.explain.custom_kinds import explained, said
 from tests.simulate.clusters import node, pod
 
 

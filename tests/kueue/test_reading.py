@@ -12,7 +12,7 @@ from kschedx.snapshot.live.client import HttpResponse
 from kschedx.snapshot.live.read import read_cluster
 from tests.kueue.objects import Json, kueue, settings
 from tests.loading import read_text
-from tests.snapshot.live.test_read import Server, groups, page
+from tests.snapshot.live.scripted_server import Server, groups, page
 
 NEW: Json = {
     "cohortName": "c",

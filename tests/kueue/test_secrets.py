@@ -13,10 +13,11 @@ from kschedx.api.kueue import KueueSettings
 from kschedx.api.meta import ObjectMeta
 from kschedx.api.pod import PodTemplate
 from kschedx.snapshot.kinds import KUEUE
-from tests.cli.test_no_secret_leaves import SHAPES, TEXTS, Secrets, saved
-from tests.conftest import GOLDENS, costly_law
+from tests.case_files import GOLDENS
+from tests.cli.secrets import SHAPES, TEXTS, Secrets, saved
 from tests.every_field import Objects
 from tests.kueue.objects import settings
+from tests.laws import costly_law
 
 
 def filled(info: types.Type, text: Callable[[str], str], field: str = "") -> Any:

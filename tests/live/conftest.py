@@ -8,7 +8,8 @@ from __future__ import annotations
 import json
 import os
 import shutil
-from collections.abc import Callable, Iterator
+import threading
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -17,9 +18,9 @@ import pytest
 from kschedx.cli.main import run
 from kschedx.snapshot.live.lister import Lister
 from tests.judges.live.company import USERS, Desk, make_certificates, populate
-from tests.judges.live.control_plane import ControlPlane
-
-Asked = Callable[..., tuple[int, Any, str]]
+from tests.judges.live.control_plane import Api, ControlPlane
+from tests.judges.live.machines import LOOK_SECONDS, Machines
+from tests.live.namespaces import Asked
 
 
 @pytest.fixture(scope="session")
@@ -89,3 +90,28 @@ def ask(capsys: pytest.CaptureFixture[str]) -> Asked:
         return code, json.loads(out) if out.startswith("{") else out, err
 
     return asked
+
+
+@pytest.fixture(scope="module")
+def plane(binaries: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[ControlPlane]:
+    """A control plane whose kubelets go on acting while a command waits for them."""
+    with ControlPlane(binaries, tmp_path_factory.mktemp("fixes"), controllers=True) as running:
+        done, machines = threading.Event(), Machines(Api(running.server))
+
+        def act() -> None:
+            while not done.wait(LOOK_SECONDS):
+                machines.act()
+
+        kubelets = threading.Thread(target=act)
+        kubelets.start()
+        yield running
+        done.set()
+        kubelets.join()
+        machines.api.close()
+
+
+@pytest.fixture
+def shell(kubectl: str, plane: ControlPlane, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KUBECONFIG", str(plane.kubeconfig))
+    monkeypatch.setenv("KUBECACHEDIR", str(plane.kubeconfig.parent / "cache"))
+    monkeypatch.setenv("PATH", str(Path(kubectl).parent), prepend=os.pathsep)

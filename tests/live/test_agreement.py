@@ -16,7 +16,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.judges.live.control_plane import ControlPlane, Raw
 from tests.judges.live.generated import Loaded, cases
-from tests.live.conftest import Asked
+from tests.live.namespaces import Asked
 from tests.loading import snapshot_from_objects
 
 CLUSTERS: Final = int(os.environ.get("KSCHEDX_LIVE_CLUSTERS", "120"))

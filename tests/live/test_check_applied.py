@@ -17,7 +17,7 @@ import pytest
 
 from tests.check.sets import budget, document, node, pod_spec, workload
 from tests.judges.live.control_plane import Api, ControlPlane, free_port
-from tests.live.conftest import Asked
+from tests.live.namespaces import Asked
 
 STILL_SECONDS: Final = 4
 MOST_SECONDS: Final = 40

@@ -15,7 +15,7 @@ import yaml
 
 from kschedx.snapshot import kinds
 from tests.judges.live.control_plane import MERGE, Api, ControlPlane, Raw
-from tests.live.test_rights import COLLECTIONS, RBAC, ROLE
+from tests.live.rights import COLLECTIONS, RBAC, ROLE
 from tests.questions import ask
 from tests.simulate.argo_clusters import canary, rollout
 from tests.simulate.clusters import node, pod

@@ -17,7 +17,7 @@ from kschedx.snapshot.live.read import read_cluster
 from tests.judges.live import faulty_proxy
 from tests.judges.live.control_plane import ControlPlane, write_kubeconfig
 from tests.judges.live.faulty_proxy import Fault, FaultyProxy
-from tests.live.conftest import Asked
+from tests.live.namespaces import Asked
 
 PODS: Final = 1_100
 """Three pages."""

@@ -16,7 +16,7 @@ from kschedx.snapshot.live.lister import Lister
 from tests.judges.describe.namespaces import namespace_faults, record_namespace
 from tests.judges.live.control_plane import ControlPlane, Raw
 from tests.judges.live.troubles import REFUSED, SECRET, SERVER_OPTIONS, path, populate, wait_for
-from tests.live.test_rights import RBAC
+from tests.live.rights import RBAC
 from tests.questions import ask
 from tests.screens import flat
 

@@ -11,7 +11,7 @@ from mcp.types import TextContent
 
 from tests.judges.live.control_plane import ControlPlane
 from tests.judges.live.generated import Loaded, cases
-from tests.live.conftest import Asked
+from tests.live.namespaces import Asked
 
 
 def answers(pod: str, *options: str) -> list[str]:

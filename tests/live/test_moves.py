@@ -12,7 +12,7 @@ import subprocess
 import pytest
 
 from tests.judges.plans.generate import Cluster, full_cluster, objects
-from tests.live.test_first_fix import Namespace, plane, shell, wait_until  # noqa: F401 - fixtures
+from tests.live.namespaces import Namespace, wait_until
 from tests.questions import ask
 from tests.simulate.clusters import budget
 
@@ -103,7 +103,7 @@ def create(cluster: Cluster, namespace: Namespace, *, with_budgets: bool) -> Non
 
 @pytest.mark.usefixtures("shell")
 @pytest.mark.parametrize("first", range(0, PLANS, BATCH))
-def test_pasted_plan_makes_all_promised_pods_ready(first, plane, tmp_path):  # noqa: F811
+def test_pasted_plan_makes_all_promised_pods_ready(first, plane, tmp_path):
     scripts = {}
     for number in range(first, min(first + BATCH, PLANS)):
         namespace = Namespace(plane.api, f"plan{number}")

@@ -10,7 +10,7 @@ from typing import Any, Final
 import pytest
 
 from tests.judges.live.control_plane import ADMIN, ControlPlane, write_kubeconfig
-from tests.live.conftest import Asked
+from tests.live.namespaces import Asked
 
 TOKEN: Final = "a-token-that-nobody-must-ever-see"
 

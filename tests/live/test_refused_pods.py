@@ -45,12 +45,13 @@ def _without_backoff(plane: ControlPlane, namespace: str) -> Iterator[None]:
                     api.call("PATCH", f"{listed}/{item['metadata']['name']}", change, MERGE)
 
     with ThreadPoolExecutor(1) as pool:
-        pool.submit(touch)
+        touching = pool.submit(touch)
         try:
             yield
         finally:
             done.set()
-    api.close()
+            touching.result()  # raises what the thread has raised
+            api.close()
 
 
 @pytest.mark.parametrize("name", REFUSALS)

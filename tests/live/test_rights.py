@@ -17,20 +17,10 @@ import yaml
 
 from kschedx.snapshot import kinds
 from tests.judges.live.control_plane import Api, ControlPlane, Raw, write_kubeconfig
-from tests.live.conftest import Asked
+from tests.live.namespaces import Asked
+from tests.live.rights import COLLECTIONS, RBAC, ROLE, ROOT
 
-ROOT: Final = Path(__file__).parents[2]
-RBAC: Final = ROOT / "docs" / "rbac.yaml"
 NIGHTLY: Final = ROOT / "docs" / "nightly-snapshot.yaml"
-ROLE: Final = "/apis/rbac.authorization.k8s.io/v1/clusterroles/kschedx"
-COLLECTIONS: Final = {
-    "Namespace": "/api/v1/namespaces",
-    "ServiceAccount": "/api/v1/namespaces/kschedx/serviceaccounts",
-    "ClusterRole": "/apis/rbac.authorization.k8s.io/v1/clusterroles",
-    "ClusterRoleBinding": "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings",
-    "PersistentVolumeClaim": "/api/v1/namespaces/kschedx/persistentvolumeclaims",
-    "CronJob": "/apis/batch/v1/namespaces/kschedx/cronjobs",
-}
 SERVED = [kind for kind in kinds.ALL if not (kind.custom or kind.only)]
 """This cluster has neither custom kinds nor the objects for which a ConfigMap is read."""
 

@@ -10,7 +10,7 @@ import pytest
 from kschedx.snapshot.live import lister
 from tests.judges.live.control_plane import ControlPlane
 from tests.judges.live.generated import Loaded, cases
-from tests.live.conftest import Asked
+from tests.live.namespaces import Asked
 
 pytestmark = pytest.mark.usefixtures("stopped_clock")
 

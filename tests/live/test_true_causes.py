@@ -14,7 +14,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 import pytest
 
 from tests.judges.live.control_plane import Api, ControlPlane, Raw
-from tests.live.conftest import Asked
+from tests.live.namespaces import Asked
 from tests.screens import Screen, flat
 
 CORE: Final = "/api/v1/namespaces/default"

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kschedx.rows.row import Label
-from tests.conftest import GOLDENS
+from tests.case_files import GOLDENS
 from tests.form import form_faults, too_wide
 from tests.questions import KUEUE, REPORTS, ask
 from tests.render.terminal import on_terminal

@@ -7,7 +7,7 @@ import pytest
 
 from kschedx.snapshot.files.yaml_values import read_value
 from kschedx.snapshot.repository.rendering import Renderer
-from tests.cli.test_action import act
+from tests.cli.action import act
 from tests.repository.trees import (
     VALUES,
     as_yaml,

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from typing import Any
 
 import msgspec
+from hypothesis import strategies as st
 
 from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import UpgradeOptions
@@ -249,3 +251,26 @@ def drained(
 def places(rollout: SimulatedRollout) -> dict[str, str]:
     """Pod name -> node at the end; empty for a pod that waits."""
     return {live.pod.name: live.node for _, live in sorted(rollout.world.store.pods.items())}
+
+
+@st.composite
+def crowded(draw: Any) -> Snapshot:
+    """A workload and others beside it on nodes that are full or nearly so."""
+    cpus = st.sampled_from(["500m", "1", "1500m", "2", "3"])
+    names = [f"n{i}" for i in range(draw(st.integers(1, 3)))]
+    homes = st.lists(st.sampled_from(names), min_size=1, max_size=3)
+    priorities = st.sampled_from([0, 0, 0, 5])
+    never = st.sampled_from([{}, {"preemptionPolicy": "Never"}])
+    parts: list[list[Raw]] = []
+    make = draw(st.sampled_from([stateful_set, deployment]))
+    parts.append(make("db", draw(cpus), *draw(homes), priority=draw(priorities), **draw(never)))
+    for i in range(draw(st.integers(1, 3))):
+        more = {"priority": draw(priorities), **draw(never)}
+        parts.append(deployment(f"web{i}", draw(cpus), *draw(homes), **more))
+    used: Counter[str] = Counter()
+    for item in (item for part in parts for item in part if item["kind"] == "Pod"):
+        asked = str(item["spec"]["containers"][0]["resources"]["requests"]["cpu"])
+        used[item["spec"]["nodeName"]] += int(asked[:-1]) if asked[-1] == "m" else int(asked) * 1000
+    spare = st.sampled_from([0, 0, 500, 1000])
+    nodes = [node(name, f"{max(used[name], 500) + draw(spare)}m") for name in names]
+    return cluster(*nodes, *parts)

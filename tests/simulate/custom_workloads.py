@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from kschedx.api.workloads.kruise import STATE_LABEL
 from kschedx.api.workloads.leaderworkerset import (
     GROUP_INDEX_LABEL,
     GROUP_KEY_LABEL,
@@ -12,7 +13,12 @@ from kschedx.api.workloads.leaderworkerset import (
     WORKER_INDEX_LABEL,
 )
 from kschedx.simulate.rollout import SimulatedRollout
-from tests.simulate.clusters import Raw, pod, spec, stateful_set
+from tests.simulate.clusters import (
+    Raw,
+    pod,
+    spec,
+    stateful_set,
+)
 
 _KRUISE = "apps.kruise.io"
 
@@ -130,3 +136,11 @@ def steps_of(rollout: SimulatedRollout, *codes: str) -> list[str]:
     codes = codes or ("created", "ready", "deleted", "updated-in-place")
     of_rollout = (event for event in rollout.events if event.workload == rollout.owner)
     return [f"{event.code} {event.pod.pod.name}" for event in of_rollout if event.code in codes]
+
+
+def hooked(objects, hook, state="", number=0):
+    """Give the workload a lifecycle hook, and one of its pods a state."""
+    objects[0]["spec"]["lifecycle"] = {hook: {"finalizersHandler": ["example.com/unregister"]}}
+    for index, each in enumerate(objects[1:]):
+        each["metadata"]["labels"][STATE_LABEL] = state if state and index == number else "Normal"
+    return objects

@@ -12,6 +12,10 @@ from tests.form import form_faults
 from tests.harms import unsaid_harm
 from tests.screens import Screen, flat
 from tests.simulate.clusters import Raw, budget, node
+from tests.simulate.operators import (
+    cloudnative_pg,
+    owned,
+)
 
 ZONE = "topology.kubernetes.io/zone"
 HOST = "kubernetes.io/hostname"
@@ -120,3 +124,17 @@ def with_volumes(items: list[Raw], key: str, *places: str) -> list[Raw]:
             },
         ]
     return [*items, *objects]
+
+
+CNPG = "postgresql.cnpg.io/v1"
+
+
+def postgres(*nodes: str, name: str = "pg") -> list[Raw]:
+    """Return a cluster of CloudNativePG with the budgets that upstream's test expects."""
+
+    def over(suffix: str, role: str, count: int) -> Raw:
+        labels = {"cnpg.io/cluster": name, "cnpg.io/instanceRole": role}
+        return owned(budget_over(name + suffix, labels, minAvailable=count), CNPG, "Cluster", name)
+
+    replicas = [over("", "replica", len(nodes) - 2)] if len(nodes) >= 3 else []
+    return [*cloudnative_pg(name, "1", *nodes), over("-primary", "primary", 1), *replicas]

@@ -9,10 +9,11 @@ from kschedx.scenarios.rollout.new_pods import extra_pods
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
-from tests.conftest import conditional_law
+from tests.laws import conditional_law
 from tests.simulate.clusters import (
     choice,
     cluster,
+    crowded,
     daemon_set,
     deployment,
     node,
@@ -22,8 +23,7 @@ from tests.simulate.clusters import (
     stateful_set,
     workload,
 )
-from tests.simulate.test_laws import clusters
-from tests.simulate.test_new_pods import crowded
+from tests.simulate.random_clusters import clusters
 
 
 def _proved(snapshot: Snapshot, name: str = "web") -> bool:

@@ -15,7 +15,7 @@ import pytest
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.workloads.kruise import REPLACES_EARLY_LABEL, STATE_LABEL
+from kschedx.api.workloads.kruise import REPLACES_EARLY_LABEL
 from kschedx.scenarios.rollout.change import with_image, with_replicas, with_requests
 from kschedx.simulate.controllers.cloneset import CountedPod, count_updates, plan_of
 from tests.simulate.clusters import (
@@ -29,7 +29,7 @@ from tests.simulate.clusters import (
     rolled,
     workload,
 )
-from tests.simulate.custom_workloads import advanced_set, clone_set, steps_of, with_claims
+from tests.simulate.custom_workloads import advanced_set, clone_set, hooked, steps_of, with_claims
 from tests.simulate.operators import after_redaction, deleted, upgrade
 
 NODES = [node("n1"), node("n2")]
@@ -291,14 +291,6 @@ def test_new_requests_recreate_the_pods_although_updates_in_place_are_allowed():
 
     assert rollout.complete
     assert not {"web-x0k7q", "web-x1k7q"} & places(rollout).keys()
-
-
-def hooked(objects, hook, state="", number=0):
-    """Give the workload a lifecycle hook, and one of its pods a state."""
-    objects[0]["spec"]["lifecycle"] = {hook: {"finalizersHandler": ["example.com/unregister"]}}
-    for index, each in enumerate(objects[1:]):
-        each["metadata"]["labels"][STATE_LABEL] = state if state and index == number else "Normal"
-    return objects
 
 
 THREE = ("1", "n1", "n1", "n2")

@@ -22,7 +22,7 @@ from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
-from tests.conftest import conditional_law
+from tests.laws import conditional_law
 from tests.simulate.clusters import (
     POLICIES,
     TIMING,

@@ -22,7 +22,7 @@ from kschedx.simulate.orders import Choices
 from kschedx.simulate.rollout import Rollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import POLICIES, TIMING, cluster, pod, scheduler, workload
-from tests.simulate.test_laws import CPUS, clusters
+from tests.simulate.random_clusters import CPUS, clusters
 
 
 class Checked(Decisions):

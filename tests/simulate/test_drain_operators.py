@@ -8,11 +8,19 @@ import pytest
 
 from kschedx.cli.main import run
 from tests.simulate.clusters import Raw, budget, deployment
-from tests.simulate.drains import HOST, Parts, answer, budget_over, pool, with_volumes
+from tests.simulate.drains import (
+    CNPG,
+    HOST,
+    Parts,
+    answer,
+    budget_over,
+    pool,
+    postgres,
+    with_volumes,
+)
 from tests.simulate.operators import (
     ECK,
     after_redaction,
-    cloudnative_pg,
     eck,
     owned,
     prometheus,
@@ -24,19 +32,7 @@ from tests.simulate.operators import (
 )
 
 UPGRADE = "simulate-upgrade --nodes pool=a"
-CNPG = "postgresql.cnpg.io/v1"
 ZALANDO = ("acid.zalan.do/v1", "postgresql", "db")
-
-
-def postgres(*nodes: str, name: str = "pg") -> list[Raw]:
-    """Return a cluster of CloudNativePG with the budgets that upstream's test expects."""
-
-    def over(suffix: str, role: str, count: int) -> Raw:
-        labels = {"cnpg.io/cluster": name, "cnpg.io/instanceRole": role}
-        return owned(budget_over(name + suffix, labels, minAvailable=count), CNPG, "Cluster", name)
-
-    replicas = [over("", "replica", len(nodes) - 2)] if len(nodes) >= 3 else []
-    return [*cloudnative_pg(name, "1", *nodes), over("-primary", "primary", 1), *replicas]
 
 
 def test_three_instances_keep_one_primary_and_one_replica() -> None:

@@ -6,8 +6,7 @@ from typing import Any
 import pytest
 
 from kschedx.api.node import Node
-from tests.conformance.drains import maintenance_of, simulate
-from tests.conformance.test_drains import records
+from tests.conformance.drains import maintenance_of, records, simulate
 from tests.questions import ask
 from tests.simulate.clusters import Raw, budget, deployment, node, pod, stateful_set
 from tests.simulate.drains import HOST, ZONE, Parts, answer, pool, with_volumes

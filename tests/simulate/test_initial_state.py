@@ -9,7 +9,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.simulate.initial_state import InitialState
 from tests.simulate.clusters import budget, cluster, deployment, node, pod, stateful_set
 from tests.simulate.custom_workloads import leader_worker_set
-from tests.simulate.test_operator_deadlock import CASES, NODES
+from tests.simulate.operator_cases import CASES, NODES
 
 
 def objects_of(*parts):

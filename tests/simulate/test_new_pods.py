@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Any
 
 from hypothesis import assume, given
-from hypothesis import strategies as st
 
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.api.pod import Pod
@@ -18,11 +16,11 @@ from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.simulate.orders import Choices
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
-from tests.conftest import conditional_law
+from tests.laws import conditional_law
 from tests.simulate.clusters import (
-    Raw,
     choice,
     cluster,
+    crowded,
     daemon_set,
     deployment,
     node,
@@ -187,29 +185,6 @@ def test_fixes_are_tested_with_the_new_pod() -> None:
 
 
 # The pods that are not simulated do no harm
-
-
-@st.composite
-def crowded(draw: Any) -> Snapshot:
-    """A workload and others beside it on nodes that are full or nearly so."""
-    cpus = st.sampled_from(["500m", "1", "1500m", "2", "3"])
-    names = [f"n{i}" for i in range(draw(st.integers(1, 3)))]
-    homes = st.lists(st.sampled_from(names), min_size=1, max_size=3)
-    priorities = st.sampled_from([0, 0, 0, 5])
-    never = st.sampled_from([{}, {"preemptionPolicy": "Never"}])
-    parts: list[list[Raw]] = []
-    make = draw(st.sampled_from([stateful_set, deployment]))
-    parts.append(make("db", draw(cpus), *draw(homes), priority=draw(priorities), **draw(never)))
-    for i in range(draw(st.integers(1, 3))):
-        more = {"priority": draw(priorities), **draw(never)}
-        parts.append(deployment(f"web{i}", draw(cpus), *draw(homes), **more))
-    used: Counter[str] = Counter()
-    for item in (item for part in parts for item in part if item["kind"] == "Pod"):
-        asked = str(item["spec"]["containers"][0]["resources"]["requests"]["cpu"])
-        used[item["spec"]["nodeName"]] += int(asked[:-1]) if asked[-1] == "m" else int(asked) * 1000
-    spare = st.sampled_from([0, 0, 500, 1000])
-    nodes = [node(name, f"{max(used[name], 500) + draw(spare)}m") for name in names]
-    return cluster(*nodes, *parts)
 
 
 @conditional_law(examples=40)

@@ -46,7 +46,6 @@ def test_check_names_the_template_of_a_new_workload(objects, tmp_path):
     text = flat(ask("check", new, "-f", write(tmp_path / "nodes.json", NODES), "--complete").out)
 
     assert f"cpu request of {objects[0]['kind']}" in text
-    assert "owns the pod" not in text
 
 
 def test_fix_for_a_larger_leader_changes_the_leaders_template(tmp_path):

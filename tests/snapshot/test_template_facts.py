@@ -10,7 +10,7 @@ import pytest
 from kschedx.api.workloads.deployment import Deployment
 from kschedx.cluster.revisions import TEMPLATE_FACTS, TemplateFacts, template_facts
 from kschedx.snapshot.files.load import read_files
-from tests.cli.test_hostile_text import BAD, CI_COMMAND
+from tests.cli.hostile_text import BAD, CI_COMMAND
 from tests.questions import ask
 from tests.simulate.clusters import node
 from tests.snapshot.live.troubled_cluster import Raw, item

@@ -2,41 +2,16 @@
 
 import pytest
 
-from tests.check.rules.cases import Case
+from tests.check.rules.cases.already_failing import CASES, PENDING, db
 from tests.check.sets import (
     cluster,
     document,
-    existing_set,
     found,
     manifests,
     node,
     report,
     workload,
 )
-
-PENDING = cluster(node("n1"), existing_set("db", "3", "n1", ""))
-
-
-def db(replicas: int) -> list[str]:
-    return [workload("StatefulSet", "db", replicas, "3")]
-
-
-CASES: dict[str, Case] = {
-    "a pod stays Pending": (
-        PENDING,
-        db(2),
-        [
-            (
-                "already-failing",
-                "StatefulSet prod/db",
-                "StatefulSet prod/db is already failing: pod db-1 is Pending, because "
-                "the only node has too little free cpu",
-            )
-        ],
-    ),
-    "all pods run": (cluster(node("n1"), existing_set("db", "3", "n1")), db(1), []),
-    "the change removes the Pending pod": (PENDING, db(1), []),
-}
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -5,23 +5,10 @@ from pathlib import Path
 import pytest
 
 from kschedx.snapshot.files.manifests import read_manifests
-from tests.check.rules.cases import TWO
+from tests.check.rules.cases.not_rendered import CASES
+from tests.check.rules.objects import TWO
 from tests.check.sets import report, workload
 from tests.questions import ask
-
-UNRENDERED = "is not checked: the manifests must be rendered first"
-CASES = {
-    "a kustomization": (
-        "kustomization.yaml",
-        "resources: []",
-        [("not-rendered", "kustomization app", f"kustomization app {UNRENDERED}")],
-    ),
-    "a Helm chart": (
-        "Chart.yaml",
-        "apiVersion: v2\nname: app\nversion: 1.0.0",
-        [("not-rendered", "Helm chart app", f"Helm chart app {UNRENDERED}")],
-    ),
-}
 
 
 @pytest.mark.parametrize("name", CASES)

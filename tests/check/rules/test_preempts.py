@@ -3,7 +3,8 @@
 import pytest
 
 from kschedx.check.findings import Severity
-from tests.check.rules.cases import Case, priority_class
+from tests.check.rules.cases.preempts import CASES
+from tests.check.rules.objects import priority_class
 from tests.check.sets import (
     Mentions,
     budget,
@@ -15,24 +16,6 @@ from tests.check.sets import (
     running,
     workload,
 )
-
-CASES: dict[str, Case] = {
-    "pods that evict others": (
-        cluster(node("a"), running("low", "3", "a")),
-        [
-            priority_class("high", 1000),
-            workload("Deployment", "x", 1, "2", priorityClassName="high"),
-        ],
-        [
-            (
-                "preempts",
-                "Deployment prod/x",
-                "Deployment prod/x would evict pod prod/low: its pods have a higher priority, and "
-                "take the room on a",
-            )
-        ],
-    ),
-}
 
 
 @pytest.mark.parametrize("name", CASES)

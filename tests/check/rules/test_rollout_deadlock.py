@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.check.rules.cases import Case
+from tests.check.rules.cases.rollout_deadlock import CASES
 from tests.check.sets import (
     Mentions,
     cluster,
@@ -14,21 +14,6 @@ from tests.check.sets import (
     running,
     workload,
 )
-
-CASES: dict[str, Case] = {
-    "a change into which a waiting pod steps": (
-        cluster(node("a"), node("b"), existing_set("db", "3", "a", "b"), running("w", "3", "")),
-        [workload("StatefulSet", "db", 2, "3", image="app:2")],
-        [
-            (
-                "rollout-deadlock",
-                "StatefulSet prod/db",
-                "the rollout of StatefulSet prod/db would deadlock at its first pod: pod w takes "
-                "its place",
-            )
-        ],
-    ),
-}
 
 
 @pytest.mark.parametrize("name", CASES)

@@ -14,7 +14,7 @@ from kschedx.explain.explanation import Explanation
 from kschedx.fixes.commands import with_source
 from tests.builders import node, pod, snapshot
 from tests.explain.cards import parts_of
-from tests.explain.diagnoses.test_kubelet import OLD, event, explained, held, placed, with_ready
+from tests.explain.diagnoses.placed_pods import OLD, event, explained, held, placed, with_ready
 
 APP = {"app": "shop"}
 CRASH = "CrashLoopBackOff"

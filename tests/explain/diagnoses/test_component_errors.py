@@ -6,14 +6,11 @@ import pytest
 
 from kschedx.api.pod import MIRROR
 from tests.builders import node, pod
-from tests.explain.diagnoses.test_reported_reasons import event, explained, made, told
+from tests.explain.diagnoses.reported import WAITING, event, explained, made, told
 
 BIND = 'Binding rejected: running Bind plugin "DefaultBinder": '
 POST = 'Post "https://api.example/api/v1/namespaces/default/pods/p/binding": dial tcp: i/o timeout'
 OVERLAY = "error creating overlay mount to /merged: "
-WAITING = {
-    "containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "ContainerCreating"}}}]
-}
 
 
 def refused(message: str, at: str = "09:00") -> str:

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from tests.explain.diagnoses.test_storage import ZONE, bound, node, pod, volume
+from tests.explain.diagnoses.storage_cases import ZONE, bound, node, pod, volume
 from tests.questions import ask
 
 LABELS = {"labels": {"app": "db"}}

@@ -7,7 +7,7 @@ import pytest
 from tests.form import form_faults
 from tests.questions import ask
 from tests.screens import flat
-from tests.snapshot.pasted.test_pieces import NO_VOLUME, PODS, Case, rejects, row
+from tests.snapshot.pasted.pieces import NO_VOLUME, PODS, Case, rejects, row
 
 NOT_READY = rejects("1 node(s) had untolerated taint {node.kubernetes.io/not-ready: }", 1)
 SYSTEM = f"{PODS}coredns-1  0/1  Pending  0  3h\nkube-apiserver-a  1/1  Running  0  3h\n"

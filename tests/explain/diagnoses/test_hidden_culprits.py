@@ -6,8 +6,8 @@ from kschedx.api.node import NO_NETWORK_PLUGIN
 from kschedx.ecosystem.taints import NOT_READY
 from tests.builders import node, pod
 from tests.explain.cards import parts_of
-from tests.explain.diagnoses.test_reported_reasons import SELECTOR, declined, explained, made
-from tests.explain.diagnoses.test_usable_advice import advice, answer
+from tests.explain.diagnoses.answers import advice, answer
+from tests.explain.diagnoses.reported import SELECTOR, declined, explained, made
 
 TAINT = "1 node(s) had untolerated taint {pool: ci}"
 

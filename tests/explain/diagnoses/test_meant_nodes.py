@@ -6,7 +6,7 @@ import pytest
 
 from kschedx.fixes.edits.added_nodes import AddNode
 from tests.builders import node, pod
-from tests.explain.diagnoses.test_usable_advice import ROLE, answer
+from tests.explain.diagnoses.answers import ROLE, answer
 
 ARCH, HOST = "kubernetes.io/arch", "kubernetes.io/hostname"
 OWN = {ARCH: "amd64", "edge": "yes"}

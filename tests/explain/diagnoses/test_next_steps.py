@@ -5,7 +5,7 @@ import pytest
 from kschedx.base.words import few_names
 from kschedx.explain.explanation import Explanation
 from tests.builders import node, pod
-from tests.explain.diagnoses.test_usable_advice import advice, answer
+from tests.explain.diagnoses.answers import advice, answer
 
 MICROK8S = {"microk8s.io/cluster": "true"}
 HUGE = pod(requests={"cpu": "32"})

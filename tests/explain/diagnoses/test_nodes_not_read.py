@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.explain.cards import parts_of
-from tests.explain.diagnoses.test_storage import pod as stored_pod
+from tests.explain.diagnoses.storage_cases import pod as stored_pod
 from tests.questions import ask
 
 MESSAGE = "0/1 nodes are available: 1 node(s) didn't have free ports for the requested pod ports."

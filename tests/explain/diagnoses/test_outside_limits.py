@@ -15,8 +15,7 @@ from kschedx.ecosystem.event_phrases import only_phrases
 from tests.builders import node, pod
 from tests.device_builders import device_claim, device_class, gpus, wants
 from tests.explain.cards import parts_of
-from tests.explain.diagnoses.test_component_errors import WAITING
-from tests.explain.diagnoses.test_reported_reasons import event, explained, made, told
+from tests.explain.diagnoses.reported import WAITING, event, explained, made, told
 from tests.questions import REPORTS, ask
 from tests.storage_builders import claim, storage_class, uses
 

@@ -3,7 +3,7 @@
 from kschedx.api.pod import MIRROR
 from tests.builders import node, pod
 from tests.explain.cards import parts_of
-from tests.explain.diagnoses.test_usable_advice import answer
+from tests.explain.diagnoses.answers import answer
 
 TAINTED = node(taints=[{"key": "reserved", "effect": "NoSchedule"}])
 

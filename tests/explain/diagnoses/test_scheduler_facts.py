@@ -7,6 +7,7 @@ import pytest
 from kschedx.api.meta import Object
 from tests.builders import node
 from tests.explain.diagnoses.remarked import facts_of, texts, wanted
+from tests.explain.diagnoses.scheduler_facts import FACTS
 
 RECORDED = "0/2 nodes are available: 2 Insufficient cpu."
 
@@ -15,27 +16,6 @@ def unschedulable(message: str) -> dict[str, Any]:
     return {"conditions": [{"type": "PodScheduled", "status": "False", "message": message}]}
 
 
-FACTS = {
-    ("g01-gate-that-nobody-lifts", "train"): {
-        "gates-by-owner": (
-            {
-                "gates": ["q.example/admission", "team.example/approval"],
-                "owners": ["q.example", "team.example"],
-            },
-            [],
-        ),
-    },
-    ("g02-scheduler-that-nobody-serves", "web"): {
-        "nobody-has-tried": ({"scheduler_name": "my-sched"}, ["Pod/default/web"]),
-    },
-    ("g03-scheduler-name-with-a-typo", "web"): {
-        "similar-scheduler-name": ({"scheduler_name": "vocalno", "similar": "volcano"}, []),
-        "nobody-has-tried": ({"scheduler_name": "vocalno"}, ["Pod/default/web"]),
-    },
-    ("n05-message-that-misses-a-node", "agent-w8"): {
-        "view-may-differ": ({"recorded_node_count": 8, "nodes_accounted_for": 7}, []),
-    },
-}
 MESSAGES = {
     "a recorded message that no longer holds": (
         (node("a"), node("b"), wanted(status=unschedulable(RECORDED))),

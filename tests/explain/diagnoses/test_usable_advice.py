@@ -10,31 +10,20 @@ from kschedx.api.pod import Pod
 from kschedx.base.record import replace
 from kschedx.check.diagnosed_pod import DiagnosedPod
 from kschedx.cluster.events import Reported
-from kschedx.explain.explanation import Explanation
 from kschedx.fixes.edits.resources import largest_request
 from tests.builders import node, pod, replay, setup, snapshot
-from tests.explain.diagnoses.test_kubelet import (
+from tests.explain.diagnoses.answers import ROLE, advice, answer
+from tests.explain.diagnoses.placed_pods import (
     NO_IP,
     NOW,
     OLD,
     READY,
     event,
-    explained,
     initializing,
     placed,
 )
 
-ROLE = "node-role.kubernetes.io/control-plane"
 FULL = node("worker", allocatable={"pods": "1"}), pod("other", node="worker")
-
-
-def answer(*objects: Object) -> Explanation:
-    return explained(replace(snapshot(*objects), taken_at=NOW, complete=True))
-
-
-def advice(found: Explanation) -> list[str]:
-    assert found.fixes is not None
-    return [fix.text for fix in found.fixes.items]
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.builders import node, pod
-from tests.explain.diagnoses.test_usable_advice import answer
+from tests.explain.diagnoses.answers import answer
 
 
 @pytest.mark.parametrize(

@@ -28,6 +28,7 @@ from tests.explain.leads.incidents import (
     program,
     waiting,
 )
+from tests.forbidden import is_unsaid
 from tests.form import form_faults, without_reports
 from tests.questions import ask
 from tests.screens import flat
@@ -132,12 +133,12 @@ CASES = {
     "a missing credential helper": Case(
         pull_fails('error getting credentials - err: exec: "helper": executable file not found'),
         "error getting credentials",
-        "registry does not have",
+        "^[^.]*registry",
     ),
     "a full content store": Case(
         pull_fails("mkdir /var/lib/containerd/ingest/9c2e: permission denied"),
         "mkdir /var/lib/containerd/ingest/9c2e: permission denied",
-        "registry denies",
+        "^[^.]*registry",
     ),
     "the end of a long error": Case(
         failing("FailedMount", f"{'a wrapper failed: ' * 30}an IAM role must be associated"),
@@ -219,7 +220,7 @@ def test_answer_says_no_more_than_the_cluster(case: Case, tmp_path: Path) -> Non
     screen = answer(case, tmp_path)
 
     assert re.search(case.says, flat(screen)), screen
-    assert not re.search(case.never, flat(without_reports(screen))), screen
+    assert is_unsaid(case.never, flat(without_reports(screen)), case.items), screen
     assert form_faults(screen) == []
 
 
@@ -246,9 +247,9 @@ FILES = {
     "anti-affinity-job": ("Found pod batch on n1", "waits until|It (will|may) fix"),
     "competitors-other-pool": ("too little free cpu", "other pods wait"),
     "competitors-other-resource": ("no free GPUs", "other pods wait"),
-    "configmap-exists": ("has not created its containers", "does not exist|Create ConfigMap"),
-    "mount-secret-kind": ("cannot be mounted.*vault secret", "does not exist|Create Secret"),
-    "provisioner-is-working": ("is overdue.*has started", "has not acted"),
+    "configmap-exists": ("has not created its containers", "does not exist|[.] Create"),
+    "mount-secret-kind": ("cannot be mounted.*vault secret", "does not exist|[.] Create"),
+    "provisioner-is-working": ("is overdue.*has started", "is not running|does not exist"),
     "registry-down-blames-revision": (r"1\. Check the registry's name", "(?i)revision 2"),
     "small-limit-unrelated-error": ("failed to reserve sandbox name", "memory limit"),
     "vertical-autoscaler-boost": (r"1\. Lower startupBoost", "maxAllowed"),
@@ -260,8 +261,9 @@ FILES = {
 @pytest.mark.parametrize("name", FILES)
 def test_answer_about_a_file_says_no_more_than_the_cluster(name: str) -> None:
     says, never = FILES[name]
+    file = FIXTURES / "overstated" / f"{name}.yaml"
 
-    screen = ask("why", "shop/web-1", "--complete", "-f", f"{FIXTURES}/overstated/{name}.yaml").out
+    screen = ask("why", "shop/web-1", "--complete", "-f", str(file)).out
 
     assert re.search(says, flat(screen)), screen
-    assert not re.search(never, flat(without_reports(screen))), screen
+    assert is_unsaid(never, flat(without_reports(screen)), file.read_text()), screen

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from typing import Any
 
 from kschedx.base.credentials import without_credentials
+from tests.explain.leads.every_case import TIMESTAMP, asked_objects, cases, report_of
 from tests.explain.leads.incidents import Raw, all_leads, diagnoses, event, made
-from tests.explain.leads.test_lead_laws import TIMESTAMP, asked_objects, cases, report_of
 from tests.screens import flat
 
 GUESS = re.compile(r"(?i)\b(probably|likely|perhaps|maybe|presumably|possibly|seems?|usually)\b")

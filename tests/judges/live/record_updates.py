@@ -3,7 +3,7 @@
     python -m tests.judges.live.record_updates BINARIES COUNT SEED [FILE]
 
 It prints how the verdicts of `check` compare. With FILE, it also writes the record that
-tests/upgrades/test_claims_and_services.py replays.
+tests/check/upgrades/test_claims_and_services.py replays.
 """
 
 import contextlib

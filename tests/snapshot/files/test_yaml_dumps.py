@@ -16,8 +16,8 @@ from kschedx.snapshot.files import decode, yaml_values
 from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.yaml_dumps import parse_dump
 from kschedx.snapshot.files.yaml_values import MAX_DEPTH, YamlDocument, documents
-from tests.conftest import conditional_law
-from tests.snapshot.files.test_yaml_values import SCALARS
+from tests.laws import conditional_law
+from tests.snapshot.files.scalars import SCALARS
 
 HEAD = "apiVersion: v1\nitems:\n"
 TAIL = 'kind: List\nmetadata:\n  resourceVersion: ""\n'

@@ -15,72 +15,11 @@ from kschedx.snapshot.files.yaml_values import (
     read_value,
     resolve,
 )
+from tests.snapshot.files.scalars import SCALARS
 
 
 def values(text: str) -> list[Any]:
     return [document.value for document in documents(text, "f.yaml")]
-
-
-SCALARS: dict[str, Scalar] = {
-    "": None,
-    "~": None,
-    "null": None,
-    "NULL": None,
-    "nULL": "nULL",
-    "true": True,
-    "True": True,
-    "FALSE": False,
-    "tRUE": "tRUE",
-    "yes": "yes",
-    "on": "on",
-    "Off": "Off",
-    "y": "y",
-    "0": 0,
-    "-0": 0,
-    "12": 12,
-    "+12": 12,
-    "-12": -12,
-    "010": 8,
-    "0o10": 8,
-    "08": 8,
-    "0x1F": 31,
-    "0b101": 5,
-    "-0b101": -5,
-    "1_000": 1000,
-    "9223372036854775807": 2**63 - 1,
-    "18446744073709551615": 2**64 - 1,
-    "+18446744073709551615": 18446744073709552000,
-    "18446744073709551616": 18446744073709552000,
-    "-9223372036854775809": -9223372036854776000,
-    "1__0": 10,
-    "_1": "_1",
-    "-0x1F": -31,
-    "0X1F": 31,
-    "0O7": 7,
-    ".5_0": 0.5,
-    "1e21": 1e21,
-    "1e3": 1000,
-    "1.": 1,
-    "1.50": 1.5,
-    ".5": 0.5,
-    "-.5": -0.5,
-    "1e-3": 0.001,
-    "1e999": "1e999",
-    "1:20": "1:20",
-    "190:20:30": "190:20:30",
-    "2001-01-02": "2001-01-02",
-    "2026-01-02T03:04:05Z": "2026-01-02T03:04:05Z",
-    "500m": "500m",
-    "1Gi": "1Gi",
-    "0x": "0x",
-    "-": "-",
-    ".": ".",
-    "=": "=",
-    "v1.35.4": "v1.35.4",
-    "1.35.4": "1.35.4",
-    ".inf": math.inf,
-    "-.Inf": -math.inf,
-}
 
 
 @pytest.mark.parametrize(("text", "value"), SCALARS.items(), ids=repr)

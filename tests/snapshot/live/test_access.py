@@ -12,7 +12,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.snapshot.live import access
 from kschedx.snapshot.live.access import Access, ClusterOptions
 from kschedx.snapshot.live.kubeconfig import Overrides, User
-from tests.snapshot.live.test_credentials import API, answer
+from tests.snapshot.live.plugins import API, answer
 from tests.snapshot.live.tls_server import CERTIFICATE, empty_lists, tls_server, write_kubeconfig
 
 TRUSTED = {"certificate-authority": str(CERTIFICATE)}

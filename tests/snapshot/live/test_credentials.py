@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 import shutil
 import time
 from pathlib import Path
@@ -20,8 +19,7 @@ from kschedx.snapshot.live.kubeconfig import (
     Server,
     User,
 )
-
-API = "client.authentication.k8s.io/v1"
+from tests.snapshot.live.plugins import API, answer
 
 
 def login(user: User) -> Login:
@@ -69,11 +67,6 @@ def test_empty_token_file_is_an_error(tmp_path: Path) -> None:
 
 def plugin(script: str, **fields: Any) -> User:
     return User(exec=ExecConfig(command="sh", args=("-c", script), api_version=API, **fields))
-
-
-def answer(**status: str) -> str:
-    credential = {"kind": "ExecCredential", "apiVersion": API, "status": status}
-    return f"echo '{json.dumps(credential)}'"
 
 
 def test_plugin_gets_its_environment_and_no_input() -> None:

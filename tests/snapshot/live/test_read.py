@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import json
 import threading
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import pytest
@@ -26,6 +26,7 @@ from kschedx.snapshot.live.client import HttpResponse, NoAnswerError
 from kschedx.snapshot.live.lister import Lister, ListResult, read_names
 from kschedx.snapshot.live.read import read_cluster
 from tests.simulate.custom_workloads import advanced_set, clone_set, leader_worker_set
+from tests.snapshot.live.scripted_server import Server, groups, lost, page, status
 
 NODES = BY_TYPE[Node]
 BUDGETS = BY_TYPE[PodDisruptionBudget]
@@ -48,23 +49,6 @@ class Script:
         if isinstance(answer, NoAnswerError):
             raise answer
         return answer
-
-
-def page(*names: str, token: str = "", left: int = 0) -> HttpResponse:
-    metadata = {"continue": token, "remainingItemCount": left} if token else {}
-    items = [{"metadata": {"name": name}} for name in names]
-    body = {"kind": "NodeList", "apiVersion": "v1", "metadata": metadata, "items": items}
-    return HttpResponse(200, {}, json.dumps(body).encode())
-
-
-def status(
-    status: int, message: str = "", headers: Mapping[str, str] | None = None
-) -> HttpResponse:
-    return HttpResponse(status, headers or {}, json.dumps({"message": message}).encode())
-
-
-def lost(*, timed_out: bool = False) -> NoAnswerError:
-    return NoAnswerError(KschedxError("api-unreachable", "gone"), timed_out=timed_out)
 
 
 EXPIRED = status(410, "token too old")
@@ -221,11 +205,6 @@ QUEUES_PATH = "/apis/scheduling.volcano.sh/v1beta1/queues?limit=500&resourceVers
 VOLCANO = "scheduling.volcano.sh"
 
 
-def groups(name: str, version: str = "v1") -> HttpResponse:
-    body = {"groups": [{"name": name, "versions": [{"version": version}]}]}
-    return HttpResponse(200, {}, json.dumps(body).encode())
-
-
 def resources(name: str, version: str, plural: str) -> HttpResponse:
     served = {"version": version, "resources": [{"resource": plural}], "freshness": "Current"}
     body = {"items": [{"metadata": {"name": name}, "versions": [served]}]}
@@ -274,20 +253,6 @@ def test_optional_kind_is_read_only_if_the_cluster_has_it(
 
     assert reader.read(QUEUES) == expected
     assert script.asked == ["/apis", *asked]
-
-
-class Server:
-    """Answers by path, in any order; 404 for any other."""
-
-    shown = "context test"
-
-    def __init__(self, answers: Mapping[str, HttpResponse]) -> None:
-        self._answers = answers
-        self.asked: set[str] = set()
-
-    def get(self, path: str, **options: object) -> HttpResponse:
-        self.asked.add(path)
-        return self._answers.get(path, status(404))
 
 
 CONFIG_MAP_PATH = (

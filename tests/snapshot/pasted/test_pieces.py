@@ -1,7 +1,5 @@
 """Pieces of output, as people put them into a question."""
 
-from typing import NamedTuple
-
 import pytest
 
 from kschedx.api.pod import Pod
@@ -11,6 +9,7 @@ from kschedx.snapshot.files.sources import Document
 from tests.form import form_faults
 from tests.questions import ask
 from tests.screens import flat
+from tests.snapshot.pasted.pieces import NO_VOLUME, PODS, Case, rejects, row
 
 HEAD = "Name:       web\nNamespace:  shop\nNode:       {}\nStatus:     Pending\n"
 POD, PLACED = HEAD.format("<none>"), HEAD.format("n1/192.0.2.1")
@@ -45,7 +44,6 @@ Events:       <none>
 
 """
 MOUNTS = "Volumes:\n  data:\n    Type:       PersistentVolumeClaim (a)\n    ClaimName:  files\n"
-PODS = "NAME   READY   STATUS    RESTARTS   AGE\n"
 NODES = "NAME  STATUS  ROLES  AGE  VERSION\n"
 CLAIMS = "NAME   STATUS   VOLUME   CAPACITY   ACCESS MODES   STORAGECLASS   AGE\n"
 VOLUMES = "NAME  CAPACITY  ACCESS MODES  RECLAIM POLICY  STATUS  CLAIM  STORAGECLASS  REASON  AGE\n"
@@ -67,7 +65,6 @@ CPU, SELECTOR = "2 Insufficient cpu", "2 node(s) didn't match Pod's node affinit
 MASTER = "node(s) had untolerated taint {node-role.kubernetes.io/control-plane: }"
 PINNED = "2 node(s) didn't satisfy plugin(s) [NodeAffinity]"
 UNBOUND = "pod has unbound immediate PersistentVolumeClaims"
-NO_VOLUME = "2 node(s) didn't find available persistent volumes to bind"
 DAEMON = "Controlled By:  DaemonSet/agent\n"
 QUOTA = (
     "exceeded quota: rq, requested: requests.cpu=2, used: requests.cpu=0, limited: requests.cpu=1"
@@ -86,15 +83,6 @@ Resource Limits
 """
 
 
-def row(reason, message, source="kubelet", kind="Warning"):
-    return f"  {kind}  {reason}  9m  {source}  {message}\n"
-
-
-def rejects(reasons, nodes=2):
-    message = f"0/{nodes} nodes are available: {reasons}."
-    return "Events:\n" + row("FailedScheduling", message, "default-scheduler")
-
-
 def refused(why, name="web"):
     message = f'Error creating: pods "{name}-6b7c8d9f5-abcde" is forbidden: {why}'
     return (
@@ -108,14 +96,6 @@ def refused(why, name="web"):
 
 def two_nodes(taint="<none>"):
     return NODE.format("n1", taint, "a") + NODE.format("n2", taint, "b")
-
-
-class Case(NamedTuple):
-    text: str
-    headline: str
-    """Its start."""
-    has: tuple[str, ...] = ()
-    never: tuple[str, ...] = ()
 
 
 WEB, CPU_SHORT = "Pod shop/web is Pending", 'is Pending: its scheduler reports "Insufficient cpu"'

@@ -17,7 +17,7 @@ from kschedx.ecosystem.operator_pods import POD_RULES
 from kschedx.snapshot.allow_list import ANNOTATIONS
 from kschedx.snapshot.custom_resources import TYPES
 from kschedx.snapshot.redact import public_words
-from tests.fixes.test_restart_groups import LABELS, crowded, groups, ray
+from tests.fixes.restart_groups import LABELS, crowded, groups, ray
 from tests.questions import ask
 from tests.simulate.clusters import node, pod
 from tests.simulate.operators import owned, resource

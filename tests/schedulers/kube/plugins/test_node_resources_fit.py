@@ -15,7 +15,7 @@ from kschedx.engine.causes.room import InsufficientResource, SidecarsDisabled, T
 from kschedx.engine.traces import Verdict
 from kschedx.schedulers.kube.plugins.node_resources_fit import NodeResourcesFit
 from tests.builders import cluster, node, pod, rejections, scores, snapshot
-from tests.conftest import conditional_law
+from tests.laws import conditional_law
 
 MI = 1024 * 1024
 GI = 1024 * MI

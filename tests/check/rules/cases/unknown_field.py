@@ -1,0 +1,20 @@
+"""The cases of the rule unknown-field, each with its expected findings."""
+
+from tests.check.rules.objects import TWO, Case
+from tests.check.sets import (
+    workload,
+)
+
+CASES: dict[str, Case] = {
+    "an overhead under kube-scheduler 1.11": (
+        TWO,
+        [workload("Job", "x", None, "1", overhead={"cpu": "1"})],
+        [
+            (
+                "unknown-field",
+                "Job prod/x",
+                "Job prod/x has a field without effect: kube-scheduler 1.11 ignores spec.overhead",
+            )
+        ],
+    ),
+}

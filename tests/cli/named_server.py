@@ -1,0 +1,8 @@
+"""A stand-in for an API server that has nothing but an address."""
+
+from tests.snapshot.live.listing_server import ListingServer
+
+
+class Server(ListingServer):
+    def close(self):
+        pass
