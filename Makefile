@@ -1,6 +1,6 @@
 # make try    see an answer: installs into .venv and asks why a pod of a bundled example is Pending
-# make test   install with the development tools and run all tests, on all cores
-# make test-quick  the first case of each test that is not slow; below 30 s on two cores
+# make test   install with the development tools; run the unit tests, the cases and a sample of the rest
+# make test-all  run all tests; make test-rest runs those that make test leaves out
 # make lint   style, types and layers
 # make bench  measure time and memory for work of many sizes, and write docs/benchmarks.md
 # make lock   choose the newest versions of all dependencies that pyproject.toml allows
@@ -25,19 +25,18 @@ unexport PYTHONDONTWRITEBYTECODE
 made := $(VENV)/.made-by-$(subst /,_,$(PYTHON))
 packaging := pyproject.toml requirements.txt requirements-dev.txt kschedx/__init__.py $(wildcard completions/*)
 
-.PHONY: try test test-quick lint bench lock generated picture dist clean
+.PHONY: try test test-rest test-all lint bench lock generated picture dist clean
 .DELETE_ON_ERROR:
 
 try: $(VENV)/.installed
 	@echo '$$ kschedx $(TRY)'
 	@$(VENV)/bin/kschedx $(TRY)
 
-test: $(VENV)/.installed-dev
-	$(VENV)/bin/python -m pytest -n auto --dist worksteal $(PYTEST_ARGS)
-
-# Lists the tests that should be marked `slow`.
-test-quick: $(VENV)/.installed-dev
-	$(VENV)/bin/python -m pytest -n auto --dist worksteal --quick --durations=10 --durations-min=1 $(PYTEST_ARGS)
+test: PART = sample
+test-rest: PART = rest
+test-all: PART = all
+test test-rest test-all: $(VENV)/.installed-dev
+	$(VENV)/bin/python -m pytest -n auto --dist worksteal --part $(PART) $(PYTEST_ARGS)
 
 lint: $(VENV)/.installed-dev
 	$(VENV)/bin/ruff check .

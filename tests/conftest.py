@@ -1,9 +1,9 @@
-"""What all tests share: goldens, the quick selection, and how Hypothesis draws."""
+"""What all tests share: goldens, the sample, and how Hypothesis draws."""
 
 import gc
 import os
+from collections import Counter
 from collections.abc import Callable, Generator, Iterator
-from pathlib import Path
 
 import pytest
 from _pytest.runner import runtestprotocol
@@ -15,11 +15,9 @@ from kschedx.cli.subcommand import Subcommand
 from kschedx.schedulers.kube import cycle
 from kschedx.schedulers.kube.profile import Profile
 from tests.case_files import GOLDENS
-from tests.questions import QUESTIONS
+from tests.laws import ALL_EXAMPLES
 from tests.render.schemas import checked
-
-NOT_QUICK = ("tests/conformance", "tests/judges", "tests/live", "*_laws.py", "test_vectors.py")
-"""Folders and files that --quick leaves out: they judge many cases, or test the judges."""
+from tests.sample import is_in_sample, question_of
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -27,11 +25,12 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         "--update-goldens", action="store_true", help="write the golden files instead of comparing"
     )
     parser.addoption("--random-laws", action="store_true", help="draw new examples every time")
-    parser.addoption("--quick", action="store_true", help="run the first case of each quick test")
-
-
-def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
-    return (config.getoption("--quick") and any(map(collection_path.match, NOT_QUICK))) or None
+    parser.addoption(
+        "--part",
+        choices=("sample", "rest", "all"),
+        default="all",
+        help="run the tests of `make test`, the others, or all",
+    )
 
 
 @pytest.hookimpl(wrapper=True)
@@ -46,20 +45,21 @@ def pytest_collection() -> Generator[None, object, object]:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """With --quick, keep the first case of each test that is neither a law nor marked `slow`.
+    """Keep the tests of --part. Hypothesis' laws are in both parts, with fewer examples in one.
 
     Tests of the same question run one after the other, so that one process answers it for all.
     Those that go through all answers come last.
     """
     items.sort(key=_question_of)
-    if config.getoption("--quick"):
-        first: dict[str, pytest.Item] = {}
-        for item in items:
-            if not item.get_closest_marker("slow") and not is_hypothesis_test(item.obj):
-                first.setdefault(item.nodeid.partition("[")[0], item)
-        kept = set(first.values())
-        config.hook.pytest_deselected(items=[item for item in items if item not in kept])
-        items[:] = first.values()
+    part = config.getoption("--part")
+    if part != "all":
+        wanted = {"sample": is_in_sample, "rest": _is_in_rest}[part]
+        config.hook.pytest_deselected(items=[item for item in items if not wanted(item)])
+        items[:] = filter(wanted, items)
+
+
+def _is_in_rest(item: pytest.Item) -> bool:
+    return not is_in_sample(item) or is_hypothesis_test(item.obj)
 
 
 def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> bool | None:
@@ -70,6 +70,18 @@ def pytest_runtest_protocol(item: pytest.Item, nextitem: pytest.Item | None) -> 
         if report.when == "call" or not report.passed:
             item.ihook.pytest_runtest_logreport(report=report)
     return True
+
+
+def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
+    """With --durations, also print the seconds of each folder."""
+    if terminalreporter.config.getoption("--durations") is None:
+        return
+    seconds = Counter[str]()
+    for report in terminalreporter.getreports("passed"):
+        seconds[report.nodeid.partition("::")[0].split("/")[1]] += report.duration
+    terminalreporter.write_sep("=", "seconds by folder")
+    for folder, total in seconds.most_common():
+        terminalreporter.write_line(f"{total:6.0f}s {folder}")
 
 
 @pytest.fixture(scope="session", autouse=True)
@@ -103,12 +115,9 @@ def _one_process_for_all_commands() -> Iterator[None]:
 
 def _question_of(item: pytest.Item) -> tuple[bool, bool, str]:
     """Return whether a test shares answers, whether it has no one question, and its question."""
-    if vars(item.module).keys().isdisjoint(("answer_to", "read_once")):
+    if vars(item.module).keys().isdisjoint(("answer_to", "answer_in_terminal", "read_once")):
         return False, True, ""
-    name = item.callspec.params.get("name") if hasattr(item, "callspec") else None
-    question = next(
-        (candidate for candidate in (name, f"reports/{name}") if candidate in QUESTIONS), ""
-    )
+    question = question_of(item)
     return True, not question, question
 
 
@@ -121,8 +130,10 @@ def pytest_xdist_auto_num_workers(config: pytest.Config) -> int | None:
 def pytest_configure(config: pytest.Config) -> None:
     """Laws use the same examples in every run unless --random-laws is given."""
     gc.set_threshold(3000, 30, 100)  # free young cycles soon, and seldom scan what is shared
-    settings.register_profile("repeatable", derandomize=True, database=None, deadline=None)
-    settings.register_profile("random", derandomize=False, print_blob=True, deadline=None)
+    count = ALL_EXAMPLES // 5 if config.getoption("--part") == "sample" else ALL_EXAMPLES
+    usual = settings(max_examples=count, deadline=None)
+    settings.register_profile("repeatable", usual, derandomize=True, database=None)
+    settings.register_profile("random", usual, derandomize=False, print_blob=True)
     settings.load_profile("random" if config.getoption("--random-laws") else "repeatable")
     if not config.getoption("--random-laws"):
         # Hypothesis draws constants of the modules that are loaded, and so depends on earlier

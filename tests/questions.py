@@ -2,13 +2,16 @@
 
 import contextlib
 import io
+import os
 from collections.abc import Iterator, Sequence
 from functools import cache, lru_cache
 from typing import Any, NamedTuple
 from unittest import mock
 
 from kschedx.answers.why import WhyQuestion, why
+from kschedx.base.parallel import map_sequentially
 from kschedx.base.record import replace
+from kschedx.base.work import work_done
 from kschedx.cli.main import run
 from kschedx.reports.why import WhyReport
 from kschedx.snapshot.files.load import read_files
@@ -104,3 +107,30 @@ def read_once(sources: Sequence[str], *, complete: bool = False, **options: Any)
 
 
 _read_fixtures = lru_cache(maxsize=8)(read_files)
+
+
+class Terminal(io.StringIO):
+    encoding = "utf-8"
+
+    def isatty(self):
+        return True
+
+
+def in_terminal(*arguments: str) -> tuple[Answer, int]:
+    """Answer a question anew, in a terminal and in one process. Also return the units of work."""
+    out, err, before = Terminal(), io.StringIO(), work_done()
+    with (
+        mock.patch.dict(os.environ, COLUMNS="100", TERM="xterm", NO_COLOR=""),
+        mock.patch("kschedx.cli.processes.spread", map_sequentially),
+        contextlib.redirect_stdout(out),
+        contextlib.redirect_stderr(err),
+    ):
+        code = run(arguments)
+    return Answer(code, out.getvalue(), err.getvalue()), work_done() - before
+
+
+@cache
+def answer_in_terminal(name: str) -> tuple[Answer, int]:
+    """Return what `in_terminal` returns for one of QUESTIONS."""
+    with shared_reading():
+        return in_terminal(*QUESTIONS[name])

@@ -127,7 +127,6 @@ def snake_case(name: str) -> str:
     return re.sub(r"(?<=[a-z])(?=[A-Z])", "_", name).lower()
 
 
-@pytest.mark.slow
 def test_every_module_has_a_docstring() -> None:
     assert [place(path) for path in modules(PACKAGE) if not outline(path).docstring] == []
 
@@ -136,7 +135,6 @@ def module_name(path: Path) -> str:
     return ".".join(path.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__")
 
 
-@pytest.mark.slow
 def test_no_modules_import_each_other() -> None:
     """Imports inside functions and for type checkers count as well."""
     paths = {module_name(path): path for path in modules(PACKAGE)}
@@ -193,14 +191,12 @@ def reason_codes() -> list[tuple[str, str]]:
     return [(code, place(path)) for path in modules(PACKAGE) for code in outline(path).codes]
 
 
-@pytest.mark.slow
 def test_codes_are_kebab_case() -> None:
     kebab = re.compile(r"[a-z][a-z0-9]*(-[a-z0-9]+)*")
 
     assert [found for found in reason_codes() if not kebab.fullmatch(found[0])] == []
 
 
-@pytest.mark.slow
 def test_cause_codes_are_unique() -> None:
     """Only a diagnosis may repeat a code, and only that of the one cause that it explains."""
     codes = reason_codes()
@@ -217,7 +213,6 @@ def is_condition(node: ast.expr) -> bool:
     return is_test or ast.unparse(node).startswith(("not ", "bool(", "any(", "all(", "is_", "has_"))
 
 
-@pytest.mark.slow
 def test_nothing_is_multiplied_by_a_condition() -> None:
     products = [
         f"{place(path)}:{node.lineno}"
@@ -248,7 +243,6 @@ def test_the_core_of_the_simulator_and_the_autoscalers_have_no_phrases() -> None
     assert phrases == []
 
 
-@pytest.mark.slow
 def test_few_lines_test_for_a_workload_kind() -> None:
     """Code outside the workloads and their controllers asks the contracts for a behaviour."""
     kinds = "|".join(kind.__name__ for kind in (*POD_OWNERS, NamedPods))

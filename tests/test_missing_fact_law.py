@@ -92,6 +92,7 @@ _ESSENTIAL = ("Node", "Pod")
 """Without these, the commands end with an error."""
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("name", "command"), CASES)
 def test_an_unread_kind_never_makes_a_pass(name, command, tmp_path):
     objects, _, new = CLUSTERS[name]

@@ -23,7 +23,6 @@ MAX_MANUAL_WORDS = 20_000
 MAX_ACCURACY_WORDS = 1_500
 
 
-@pytest.mark.slow
 def test_every_command_works(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """In their order, with the bundled example in place of a cluster."""
     monkeypatch.chdir(tmp_path)
@@ -37,7 +36,6 @@ def test_every_command_works(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) ->
     assert len(codes) >= 6
 
 
-@pytest.mark.slow
 def test_commands_with_an_example_give_an_answer() -> None:
     manual = "".join(page.read_text() for page in MANUAL)
     commands = re.findall(r"^    kschedx ([^#>\n]* example:[^#>\n]*)", manual, re.M)

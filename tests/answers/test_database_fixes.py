@@ -10,7 +10,6 @@ from tests.judges.operators.record import read
 from tests.questions import FIXTURES
 from tests.screens import Screen
 
-pytestmark = pytest.mark.slow
 INITDB, JOIN, TWO_NODE_SETS = "cloudnative-pg-a-12", "cloudnative-pg-a-13", "eck-a-9"
 
 

@@ -25,7 +25,6 @@ def test_every_case_folder_has_an_expected_result() -> None:
     assert {path.parent.name for path in CASES.glob("*/cluster.yaml")} == EXPECTED.keys()
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("case", EXPECTED)
 def test_a_redacted_snapshot_never_gives_another_answer(case: str) -> None:
     """But it may give none: instance types have other names."""

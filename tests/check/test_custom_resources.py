@@ -290,7 +290,7 @@ WEB = deployment("web", "1")[0]
 MANY = [postgres("1", 1500), {**WEB, "spec": {**WEB["spec"], "replicas": 1500}}]
 
 
-@pytest.mark.slow
+@pytest.mark.sampled
 @pytest.mark.parametrize("manifest", MANY)
 def test_pods_beyond_the_limit_of_the_simulation_count(run, manifest):
     finding = json.loads(run(NODES, [manifest], "-o", "json").out)["findings"][0]
@@ -476,6 +476,7 @@ def test_an_unchanged_resource_with_its_running_pods_is_no_finding(found, kind):
     assert found([node("a", "16"), *running_pods(manifest), manifest], [manifest]) == []
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("amount", ["1", "2", "17"])
 # A run that has started cannot be compared with its pods.
 @pytest.mark.parametrize("kind", [name for name in NEW if name not in ("Workflow", "TrainJob")])

@@ -306,6 +306,7 @@ UNCERTAIN = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("row", "setting"), cells(FAULTS.__contains__))
 def test_fault_in_a_field_is_found_there(found, row, setting):
     value, cluster = FAULTS[setting]
@@ -327,6 +328,7 @@ def fix_texts(answer):
     )
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("row", "setting"), cells(("resources", "nodeSelector").__contains__))
 def test_fix_names_the_field_that_holds_the_value(run, row, setting):
     answer = run(NODES, [manifest(row, **{setting: FAULTS[setting][0]})], "-o", "json", "--details")

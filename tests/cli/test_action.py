@@ -11,8 +11,6 @@ from kschedx.snapshot.files.yaml_values import read_value
 from tests.check.sets import COMPLETE, node, workload
 from tests.cli.action import ACTION, act
 
-pytestmark = pytest.mark.slow
-
 OFF = "check: {failOn: never}\n"
 
 

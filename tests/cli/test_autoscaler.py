@@ -369,7 +369,6 @@ def test_reasons_of_karpenter_are_short(
     assert len(message) < 200
 
 
-@pytest.mark.slow
 def test_zones_are_not_guessed_from_the_nodes(
     capsys: pytest.CaptureFixture[str], tmp_path: Path
 ) -> None:

@@ -11,13 +11,11 @@ import pytest
 
 from tests.questions import ask
 
-pytestmark = pytest.mark.slow
-
 ENDLESS_SEARCH = """
 import time
 from kschedx.answers.pod_fixes import PodFixSearch
 from kschedx.cli.main import run_and_exit
-PodFixSearch.run = lambda *_, **__: time.sleep(60)
+PodFixSearch.run = lambda *_, **__: [time.sleep(0.1) for _ in range(600)]
 run_and_exit()
 """
 

@@ -87,7 +87,6 @@ def test_sarif_validates(here: Path, capsys: pytest.CaptureFixture[str]) -> None
     }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("file", "failures"), [("broken.yaml", "2"), ("fine.yaml", "0")])
 def test_junit_validates(
     file: str, failures: str, here: Path, capsys: pytest.CaptureFixture[str]
@@ -151,7 +150,6 @@ def test_text_output_lists_the_findings(here: Path, capsys: pytest.CaptureFixtur
     assert out.splitlines()[-2].startswith("1 warning in 1 workload")
 
 
-@pytest.mark.slow
 def test_exit_code_follows_the_findings_and_fail_on(
     here: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -191,7 +189,6 @@ def test_settings_of_the_folder_are_read(here: Path, capsys: pytest.CaptureFixtu
     )
 
 
-@pytest.mark.slow
 def test_one_cause_is_one_problem_that_names_all_workloads(
     here: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

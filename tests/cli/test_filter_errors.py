@@ -42,7 +42,6 @@ def failures(file: str, pod: str, node: str, views: Iterable[str] = VIEWS) -> li
     return failed
 
 
-@pytest.mark.slow
 def test_selector_error_during_preemption_is_no_internal_error() -> None:
     file = str(HOSTILE / "nodes-table-selector-error.yaml")
 
@@ -61,7 +60,6 @@ WHERE: dict[str, Callable[[NodeView, str], bool]] = {
 }
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("example", "where"), list(itertools.product(EXAMPLES, WHERE)))
 def test_filter_error_is_no_internal_error(
     example: Any, where: str, monkeypatch: pytest.MonkeyPatch

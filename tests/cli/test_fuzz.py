@@ -19,7 +19,6 @@ def test_broken_input_gets_an_answer_or_an_error(number: int, tmp_path: Path) ->
     assert result.problem == ""
 
 
-@pytest.mark.slow
 def test_the_same_seed_draws_the_same_case() -> None:
     assert draw_case("tests", 3) == draw_case("tests", 3)
 

@@ -15,8 +15,6 @@ import pytest
 from kschedx.cli.main import run
 from tests.simulate.clusters import Raw, deployment, node, pod
 
-pytestmark = pytest.mark.slow
-
 GIB = 1 << 30
 CPU_SECONDS = 20
 
@@ -204,6 +202,7 @@ def manifest(name: str, path: Path) -> str:
     return str(path)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", HUGE)
 def test_two_billion_pods_are_counted(
     name: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]
@@ -217,6 +216,7 @@ def test_two_billion_pods_are_counted(
     assert finding["effect"] == "2147483597 of 2147483647 pods get no node"
 
 
+@pytest.mark.sampled
 def test_a_quota_stops_two_billion_pods(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     path, cluster = manifest("Deployment", tmp_path / "s.json"), tmp_path / "cluster.json"
     quota = {
@@ -232,6 +232,7 @@ def test_a_quota_stops_two_billion_pods(tmp_path: Path, capsys: pytest.CaptureFi
     assert finding["effect"] == "2147483644 of 2147483647 pods cannot be created"
 
 
+@pytest.mark.sampled
 def test_check_reports_a_lower_bound_for_more_pods_than_it_simulates(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -244,6 +245,7 @@ def test_check_reports_a_lower_bound_for_more_pods_than_it_simulates(
     assert "even empty nodes would hold only 1100" in out
 
 
+@pytest.mark.sampled
 def test_rollout_of_two_billion_pods_gets_an_answer(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -294,6 +296,7 @@ LARGE: dict[str, list[Raw]] = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("items", LARGE.values(), ids=LARGE)
 def test_costly_objects_of_a_tenant_do_not_stall_an_answer(
     items: list[Raw], tmp_path: Path

@@ -88,6 +88,7 @@ COMMANDS = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("command", COMMANDS.values(), ids=COMMANDS)
 @pytest.mark.parametrize("output", ["text", "json", "yaml"])
 def test_no_text_steers_the_terminal_or_forges_a_line(
@@ -212,7 +213,6 @@ def test_completion_offers_no_name_that_a_shell_would_evaluate(cluster: str) -> 
     assert complete_pod(Context(), "") == ["db-0", "elsewhere", "starts", "waits"]  # type: ignore[arg-type]
 
 
-@pytest.mark.slow
 def test_every_command_is_built_from_arguments() -> None:
     """kschedx.fixes.commands quotes them; a command with a name must not be glued together."""
     glued = []

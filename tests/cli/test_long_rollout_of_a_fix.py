@@ -67,7 +67,6 @@ def test_answer_names_the_rollout_that_the_work_limit_has_stopped(tmp_path, monk
     assert re.search(r"The work limit stopped [^.]*the simulation of a fix's rollout\.", text)
 
 
-@pytest.mark.slow
 def test_fix_is_not_shown_if_other_pods_take_the_freed_capacity(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

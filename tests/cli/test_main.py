@@ -229,7 +229,6 @@ def test_completion_for_kubectl_ends_quietly_in_a_closed_pipe() -> None:
     assert (process.returncode, process.stderr) == (0, b"")
 
 
-@pytest.mark.slow
 def test_closed_standard_output_is_not_an_error() -> None:
     command = 'exec "$0" -m kschedx why prod/api-7 -f example:pending --no-fixes >&-'
     process = subprocess.run(
@@ -239,7 +238,6 @@ def test_closed_standard_output_is_not_an_error() -> None:
     assert (process.returncode, process.stderr) == (0, "")
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("file", "code"), [("example:pending", 0), ("no-such-file", 3)])
 def test_closed_standard_error_changes_no_answer(file: str, code: int) -> None:
     command = f'exec "$0" -m kschedx why prod/api-7 -f {file} --no-fixes 2>&-'

@@ -19,8 +19,6 @@ from kschedx.cli.options import AutoscalerOptions, Display, Sources
 from kschedx.cli.rereading import Rereader
 from tests.questions import REPORTS, ask
 
-pytestmark = pytest.mark.slow
-
 MOST_CHARACTERS: Final = 2_000 * 4
 """2,000 tokens."""
 Call = tuple[str, dict[str, Any]]
@@ -135,6 +133,7 @@ def test_row_of_a_lead_has_its_code_and_its_proof() -> None:
     assert (lead["label"], lead["kind"]) == ("Found", "reported")
 
 
+@pytest.mark.sampled
 def test_a_large_cluster_gets_short_answers(tmp_path: Path) -> None:
     file = tmp_path / "large.json"
     file.write_text(json.dumps({"kind": "List", "apiVersion": "v1", "items": [*large_cluster()]}))

@@ -69,7 +69,6 @@ def listed(capsys: pytest.CaptureFixture[str], *arguments: str) -> dict[int, str
     return dict(fixes)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("target", ["ml/dashboard-4vtcbqj5s-gpgc8", "rs/dashboard-4vtcbqj5s"])
 def test_fix_has_the_same_number_in_every_view(
     target: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]

@@ -35,6 +35,7 @@ def test_cordoned_node_that_is_full_too_is_not_blamed_and_other_pools_are_no_fix
     assert re.findall("(?i)cordon|tolerat|compute.internal", screen) == []
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "command",
     [
@@ -81,6 +82,7 @@ def test_pods_that_each_fit_a_new_node_are_counted_together(tmp_path):
     assert re.search("only 2 of the 9 [a-z ]* Fix add 4 nodes", flat(ask("why", *cluster).out))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("spec", "fix"),
     [

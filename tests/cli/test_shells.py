@@ -19,8 +19,6 @@ import pytest
 from kschedx.cli.completion import completion_script
 from tests.simulate.clusters import Raw, node, pod
 
-pytestmark = pytest.mark.slow
-
 ROOT = Path(__file__).parents[2]
 HOSTILE = (
     "$(touch OWNED)",

@@ -39,7 +39,6 @@ def test_help_and_completion_import_no_heavy_library(arguments: list[str]) -> No
     assert [name for name in HEAVY if name in loaded] == []
 
 
-@pytest.mark.slow
 def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
     arguments = ["why", "prod/api-7", "-f", "example:pending", "-o", "json", "--no-fixes"]
     loaded = loaded_by(arguments)
@@ -52,7 +51,6 @@ def test_an_answer_loads_only_the_libraries_that_it_needs() -> None:
     ] == []
 
 
-@pytest.mark.slow
 def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) -> None:
     cluster = tmp_path / "cluster.json"
     write_list(cluster, large.cluster(nodes=10, pods=100))
@@ -63,7 +61,6 @@ def test_a_small_why_loads_no_slow_library_that_it_does_not_use(tmp_path: Path) 
     assert {"hashlib", "pydantic", "ssl", "tempfile", "yaml", "zipfile"}.isdisjoint(loaded)
 
 
-@pytest.mark.slow
 def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_manifests() -> None:
     modules = "kschedx.answers.why, kschedx.render.text.why, kschedx.render.text.pod_groups"
     command = [sys.executable, "-X", "importtime", "-c", f"import {modules}"]
@@ -73,7 +70,6 @@ def test_modules_of_why_load_neither_the_fixes_of_rollouts_nor_the_code_for_mani
     assert "kschedx.snapshot.files.manifests" not in ended.stderr
 
 
-@pytest.mark.slow
 def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
     loaded = modules_loaded_by(["why", "prod/api-7", "-f", "example:pending"])
     unneeded = (
@@ -109,7 +105,7 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
     assert [name for name in loaded if name.startswith(unneeded)] == []
 
 
-@pytest.mark.slow
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "question",
     [
@@ -129,7 +125,6 @@ def test_no_command_loads_volcano_kueue_or_devices_for_a_cluster_without_them(qu
     assert list(filter(OPTIONAL.search, loaded)) == []
 
 
-@pytest.mark.slow
 def test_empty_lists_of_a_live_cluster_load_none_of_them_either(tmp_path):
     with tls_server(empty_lists) as (address, _):
         trust = {"server": address, "insecure-skip-tls-verify": True}
@@ -140,7 +135,6 @@ def test_empty_lists_of_a_live_cluster_load_none_of_them_either(tmp_path):
     assert list(filter(OPTIONAL.search, loaded)) == []
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("example", ["devices", "gang", "kueue"])
 def test_code_that_is_loaded_late_gives_the_same_answer(example):
     question = ["why", "-f", f"example:{example}", "-o", "json"]
@@ -153,7 +147,6 @@ def test_code_that_is_loaded_late_gives_the_same_answer(example):
     )
 
 
-@pytest.mark.slow
 def test_modules_of_a_simulation_load_neither_all_diagnoses_nor_yaml() -> None:
     modules = (
         "kschedx.answers.upgrade, kschedx.render.text.upgrade, kschedx.schedulers.volcano.scheduler"
@@ -174,7 +167,6 @@ def test_the_version_alone_does_not_load_typer() -> None:
     assert "typer" not in ended.stderr
 
 
-@pytest.mark.slow
 def test_closed_standard_input_is_empty() -> None:
     command = ["sh", "-c", '"$0" -m kschedx why -f - <&-', sys.executable]
     ended = subprocess.run(command, capture_output=True, text=True, check=False)
@@ -182,7 +174,6 @@ def test_closed_standard_input_is_empty() -> None:
     assert ended.stderr.startswith("error[empty-file]")
 
 
-@pytest.mark.slow
 def test_the_single_file_removes_its_temporary_folder(tmp_path: Path) -> None:
     archive, temporary = tmp_path / "kschedx.pyz", tmp_path / "temporary"
     with ZipFile(archive, "w") as content:

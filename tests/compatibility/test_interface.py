@@ -22,12 +22,10 @@ def promised() -> set[str]:
     }
 
 
-@pytest.mark.slow
 def test_every_released_name_still_exists(today: set[str]) -> None:
     assert sorted(promised() - today - possible_codes()) == []
 
 
-@pytest.mark.slow
 def test_every_current_name_is_in_the_list_of_released_names(
     today: set[str], request: pytest.FixtureRequest
 ) -> None:

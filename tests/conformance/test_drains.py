@@ -10,6 +10,7 @@ from tests.judges.live.compare_drains import differences
 from tests.judges.live.unwell_drains import verdict
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("record", records("drains-1.35.jsonl.gz"), ids=lambda record: record["id"])
 def test_simulated_drain_ends_as_recorded(record: Mapping[str, Any]) -> None:
     assert differences(record, simulate(record, "1.35")) == []

@@ -26,6 +26,7 @@ def test_550_cases_are_recorded_beside_those_that_showed_bugs() -> None:
     assert sum(len(cases(family)) for family in FAMILIES if family != "found") == 550
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("family", FAMILIES)
 def test_replayed_cases_equal_the_recorded(family: str) -> None:
     pairs = zip(cases(family), lines(VECTORS / f"{family}.verdicts.jsonl.gz"), strict=True)
@@ -60,6 +61,7 @@ def verdicts(snapshot: Snapshot) -> list[Any]:
     ]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("family", FAMILIES)
 def test_saved_and_redacted_snapshots_give_the_same_verdicts(family: str) -> None:
     for case in cases(family):

@@ -23,6 +23,7 @@ def _records(name: str) -> list[Mapping[str, Any]]:
         return [json.loads(line) for line in lines]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("version", "record"),
     [

@@ -25,6 +25,7 @@ def record() -> Any:
     return json.loads(gzip.decompress(file.read_bytes()))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("case", RIGHT, ids=lambda case: case.namespace)
 def test_answers_are_those_of_the_api_server(case: Case) -> None:
     assert [result for result in results([case], record()) if result[1] != "right"] == []

@@ -95,7 +95,6 @@ ANSWERS: dict[str, tuple[list[Raw], Raw, bool | None]] = {
 RULE = {True: set(), False: {"unschedulable"}, None: {"not-checked"}}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("cluster", "spec", "adds"), ANSWERS.values(), ids=ANSWERS)
 def test_why_and_check_say_whether_karpenter_adds_a_node(
     cluster: list[Raw], spec: Raw, adds: bool | None, asker: Asker
@@ -129,7 +128,6 @@ def test_scale_up_is_unknown_if_node_pools_were_not_read(asker: Asker) -> None:
     assert asker.report("check", manifest, "-f", file)["counts"]["error"] == 0
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("cluster", [ON_AWS, AUTO_MODE, ON_AZURE, [node_pool(AUTO, GENERAL)]])
 def test_spread_over_unknown_zones_is_not_checked(cluster: list[Raw], asker: Asker) -> None:
     """Nodes came for it without end, or without a zone."""

@@ -76,6 +76,7 @@ def faults(steps):
     ]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", ALL)
 def test_one_step_less_misses_the_goal(name, monkeypatch):
     monkeypatch.chdir(cluster_file(name.partition("/")[2]).parent if name in UPGRADES else FIXTURES)

@@ -2,12 +2,23 @@
 
 from itertools import islice
 
+import pytest
+
 from tests.fixes.fix_laws import FEW, cheaper, drawn, unkept
+from tests.sample import PARTS
 
 
-def test_every_fix_followed_with_kubectl_gets_the_pod_its_node() -> None:
-    assert [line for asked in islice(drawn("law"), 500) for line in unkept(asked)] == []
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_every_fix_followed_with_kubectl_gets_the_pod_its_node(part: int) -> None:
+    cases = islice(drawn("law"), 50 * part, 50 * (part + 1))
+
+    assert [line for asked in cases for line in unkept(asked)] == []
 
 
-def test_no_single_edit_that_works_is_cheaper_than_the_first_fix() -> None:
-    assert [line for asked in islice(drawn("few", FEW), 200) for line in cheaper(asked)] == []
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_no_single_edit_that_works_is_cheaper_than_the_first_fix(part: int) -> None:
+    cases = islice(drawn("few", FEW), 20 * part, 20 * (part + 1))
+
+    assert [line for asked in cases for line in cheaper(asked)] == []

@@ -82,6 +82,7 @@ def test_screen_of_a_case_has_all_harm(name: str) -> None:
     assert [harm for card in cards for harm in unsaid_harm(*card)] == []
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", UPGRADE_CASES)
 def test_screen_of_a_rollout_has_all_harm(name: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(FIXTURES / "cases" / name)
@@ -90,6 +91,7 @@ def test_screen_of_a_rollout_has_all_harm(name: str, monkeypatch: pytest.MonkeyP
     assert unsaid_harm(*answered("simulate-upgrade", *options)) == []
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_screen_of_a_crowded_cluster_has_all_harm(seed: int, command: str, tmp_path: Path) -> None:

@@ -245,11 +245,13 @@ def test_overview_has_the_move_too(run):
         assert re.search(r"Fix +move \w+ pod of Deployment \S*web", run(items, "why", *options))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", OPTIMA)
 def test_plans_are_as_small_as_those_of_an_exact_solver(seed):
     assert planned_moves(seed) == OPTIMA[seed].moves
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("seed", OPTIMA)
 def test_added_nodes_are_at_most_one_more_than_those_of_an_exact_solver(seed, request):
     if seed == "dev/14":

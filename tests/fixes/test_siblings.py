@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import Any
 
+import pytest
+
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
@@ -56,6 +58,7 @@ def full(count: int, nodes: int = 1, cpu: str = "4") -> tuple[Fix, ...]:
     return fixes.items
 
 
+@pytest.mark.sampled
 def test_many_are_counted_too() -> None:
     fix = first_fix(*(waiting(f"p{i:03}") for i in range(400)))
 
@@ -67,6 +70,7 @@ def test_new_nodes_are_for_all_of_them() -> None:
     assert progress(full(29)[0]) == (15, 29, 29)
 
 
+@pytest.mark.sampled
 def test_estimate_for_very_many_is_simulated() -> None:
     fix = full(601)[0]
 

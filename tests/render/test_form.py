@@ -40,6 +40,7 @@ def test_each_fix_can_be_carried_out_or_checked_from_the_screen(name):
     assert lacking_command(screen(name)) == []
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", QUESTIONS)
 def test_narrow_terminal_without_utf8_or_colour_shows_the_same_words(name):
     wide = screen(name)
@@ -51,6 +52,7 @@ def test_narrow_terminal_without_utf8_or_colour_shows_the_same_words(name):
     assert words(narrow) == words(wide)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", QUESTIONS)
 def test_terminal_with_colour_shows_the_same_lines_as_a_pipe(name):
     piped = screen(name)
@@ -61,7 +63,6 @@ def test_terminal_with_colour_shows_the_same_lines_as_a_pipe(name):
     assert COLOUR.sub("", coloured) == piped
 
 
-@pytest.mark.slow
 def test_half_of_the_answers_are_short():
     reports = [name for name in QUESTIONS if name.startswith("reports/")]
 

@@ -201,7 +201,7 @@ def test_text_is_escaped_and_markup_is_not() -> None:
     assert concatenate((Markup("<i>"), "<i>")) == "<i>&lt;i&gt;"
 
 
-@pytest.mark.slow
+@pytest.mark.sampled
 def test_five_thousand_nodes_fit_into_one_megabyte() -> None:
     """All have another name, another size and other pods; half of them a taint as well."""
     nodes = [

@@ -42,7 +42,6 @@ def current():
     return "\n".join([INTRODUCTION, f"{index}\n", *map(section, COMMANDS)])
 
 
-@pytest.mark.slow
 def test_the_page_is_current():
     assert PAGE.read_text(encoding="utf-8") == current(), "run `make generated`"
 

@@ -83,7 +83,6 @@ def screens() -> dict[str, str]:
     return found | {f"why-{width}-columns.txt": screen(width, colour=False) for width in WIDTHS}
 
 
-@pytest.mark.slow
 def test_the_screens_are_current() -> None:
     shown = {path.name: path.read_text(encoding="utf-8") for path in SCREENS.iterdir()}
 

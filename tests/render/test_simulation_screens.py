@@ -63,6 +63,7 @@ def _names_victims(screen: str) -> bool:
     return "evicts" in Screen.of(screen).rows.get("Preemption", "")
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "record",
     _records("rollouts-1.35.jsonl.gz", "rollouts-more-1.35.jsonl.gz"),
@@ -76,6 +77,7 @@ def test_answer_for_a_recorded_rollout_keeps_the_form(record: Mapping[str, Any])
     assert _names_victims(render_upgrade(report, Style())) == bool(report.worst.evicted)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "record",
     _records("drains-1.35.jsonl.gz", "drains-more-1.34.jsonl.gz"),

@@ -28,7 +28,7 @@ from tests.repository.trees import (
     write,
 )
 
-pytestmark = [needs_git, pytest.mark.slow]
+pytestmark = needs_git
 SINCE = (".", "--base-ref", "HEAD")
 
 

@@ -20,7 +20,7 @@ README = ROOT / "README.md"
 PAGES = (README, ROOT / "docs/ci.md")
 TRANSCRIPT = re.compile(r"^(```console\n\$ cd (\S+)\n\$ kschedx ([^\n]*)\n)(.*?)^```", re.M | re.S)
 
-pytestmark = [needs_programs, pytest.mark.slow]
+pytestmark = needs_programs
 
 
 def with_current_output(page):

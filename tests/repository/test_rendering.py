@@ -26,7 +26,7 @@ from tests.repository.trees import (
     write,
 )
 
-pytestmark = [needs_programs, pytest.mark.slow]
+pytestmark = needs_programs
 OVERLAYS = {
     "base/kustomization.yaml": "resources: [web.yaml]",
     "base/web.yaml": deployment(),

@@ -29,7 +29,6 @@ from tests.repository.trees import (
     write,
 )
 
-pytestmark = pytest.mark.slow
 SECRET = "hunter2-hunter2"
 FINE = {"plain/fine.yaml": deployment("fine")}
 BUILT_IN = {"apiVersion": "builtin", "kind": "PatchTransformer", "metadata": {"name": "a"}}

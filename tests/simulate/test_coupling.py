@@ -22,7 +22,7 @@ from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
-from tests.laws import conditional_law
+from tests.laws import conditional_law, share_of
 from tests.simulate.clusters import (
     POLICIES,
     TIMING,
@@ -38,7 +38,9 @@ from tests.simulate.clusters import (
     workload,
 )
 
-LAW = settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+LAW = settings(
+    max_examples=share_of(60), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
 APPS = ["web", "a"]
 TOPOLOGIES = ["kubernetes.io/hostname", "zone"]
 

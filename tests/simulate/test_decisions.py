@@ -21,6 +21,7 @@ from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.rollout import Rollout
 from kschedx.snapshot.snapshot import Snapshot
+from tests.laws import share_of
 from tests.simulate.clusters import POLICIES, TIMING, cluster, pod, scheduler, workload
 from tests.simulate.random_clusters import CPUS, clusters
 
@@ -66,7 +67,7 @@ def _evicted(preemption: Preemption | None) -> dict[str, list[str]]:
     return {node: [pod.key for pod in pods] for node, pods in victims.items()}
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=share_of(60), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters())
 def test_cached_decisions_equal_those_of_the_scheduler(snapshot: Snapshot) -> None:
     control_plane, steps = checked(), [with_restart_annotation(workload(snapshot, "web"))]
@@ -76,7 +77,7 @@ def test_cached_decisions_equal_those_of_the_scheduler(snapshot: Snapshot) -> No
     assert control_plane.decisions.compared > 0
 
 
-@settings(max_examples=40, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=share_of(40), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters(), clusters())
 def test_decision_cache_can_be_shared_between_runs_and_snapshots(
     one: Snapshot, other: Snapshot
@@ -92,7 +93,7 @@ def test_decision_cache_can_be_shared_between_runs_and_snapshots(
     assert control_plane.decisions.compared > 0
 
 
-@settings(max_examples=60, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=share_of(60), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(clusters(), st.lists(CPUS, min_size=3, max_size=12), st.sampled_from(["1.32", "1.35"]))
 def test_pods_that_fail_together_end_as_if_each_was_tried(
     snapshot: Snapshot, cpus: list[str], version: str

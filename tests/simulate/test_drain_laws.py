@@ -13,9 +13,12 @@ from kschedx.cluster.budgets import health
 from kschedx.cluster.ownership import replicas_of
 from kschedx.scenarios.drain.maintenance import NodeReturn, Replacement
 from kschedx.snapshot.snapshot import Snapshot
+from tests.laws import share_of
 from tests.simulate.clusters import Raw, budget, cluster, deployment, drained, node, stateful_set
 
-LAWS = settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+LAWS = settings(
+    max_examples=share_of(25), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
 NODES = ("n1", "n2", "n3")
 RULES = st.sampled_from(
     [

@@ -7,6 +7,7 @@ from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.cluster.views import ClusterView
 from kschedx.simulate.initial_state import InitialState
+from tests.laws import share_of
 from tests.simulate.clusters import budget, cluster, deployment, node, pod, stateful_set
 from tests.simulate.custom_workloads import leader_worker_set
 from tests.simulate.operator_cases import CASES, NODES
@@ -70,7 +71,7 @@ def contents(state):
     }
 
 
-@settings(max_examples=300, deadline=None)
+@settings(max_examples=share_of(300), deadline=None)
 @given(st.sets(st.sampled_from(STORED), max_size=3), st.lists(st.sampled_from(NEW), max_size=3))
 def test_derived_state_equals_a_new_one(removed, added):
     first, snapshot = state_of(BASE), BASE

@@ -15,6 +15,7 @@ from kschedx.render.json import render_json
 from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
+from tests.laws import share_of
 from tests.simulate.clusters import (
     POLICIES,
     choice,
@@ -29,7 +30,9 @@ from tests.simulate.clusters import (
 )
 from tests.simulate.random_clusters import CPUS, _milli, clusters
 
-LAWS = settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+LAWS = settings(
+    max_examples=share_of(25), deadline=None, suppress_health_check=[HealthCheck.too_slow]
+)
 
 
 def _overcommitted(rollout: SimulatedRollout) -> list[str]:
@@ -89,7 +92,7 @@ def test_the_same_input_gives_the_same_bytes(snapshot: Snapshot) -> None:
 
 
 @pytest.mark.parametrize("kind", ["sts", "dep", "ds"])
-@settings(max_examples=12, deadline=None)
+@settings(max_examples=share_of(12), deadline=None)
 @given(st.integers(1, 5), st.integers(1, 4), CPUS)
 def test_rollout_completes_alone_with_capacity_for_one_more_pod(
     kind: str, size: int, count: int, cpu: str

@@ -7,9 +7,7 @@ from unittest import mock
 
 import pytest
 
-from kschedx.base.parallel import map_sequentially
-from kschedx.base.work import work_done
-from tests.questions import QUESTIONS, ask, shared_reading
+from tests.questions import QUESTIONS, answer_in_terminal, in_terminal, shared_reading
 from tests.work.large_clusters import LARGE_QUESTIONS, arguments_of
 
 FILE = Path(__file__).with_name("ceilings.json")
@@ -23,11 +21,13 @@ HEADROOM = 1.25
 
 def work_of(arguments) -> int:
     """Answer a question anew, in one process, and return the units of work."""
-    before = work_done()
-    with shared_reading(), mock.patch("kschedx.cli.processes.spread", map_sequentially):
-        answer = ask(*arguments)
+    with shared_reading():
+        return checked_work(*in_terminal(*arguments))
+
+
+def checked_work(answer, work: int) -> int:
     assert answer.code in (0, 1), answer.err
-    return work_done() - before
+    return work
 
 
 def ceiling_for(work: int) -> int:
@@ -37,20 +37,21 @@ def ceiling_for(work: int) -> int:
     return max(least // step * step + step, LOWEST_CEILING)
 
 
-def check(name, arguments):
-    work, ceiling = work_of(arguments), CEILINGS.get(name, LOWEST_CEILING)
+def check(name, work):
+    ceiling = CEILINGS.get(name, LOWEST_CEILING)
     assert work <= ceiling, "find out what takes more work; if it is needed, run `make generated`"
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", QUESTIONS)
 def test_work_of_a_case_is_below_its_ceiling(name):
-    check(name, QUESTIONS[name])
+    check(name, checked_work(*answer_in_terminal(name)))
 
 
-@pytest.mark.slow
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", LARGE_QUESTIONS)
 def test_work_in_a_large_cluster_is_below_its_ceiling(name, tmp_path_factory):
-    check(name, arguments_of(name, tmp_path_factory.getbasetemp()))
+    check(name, work_of(arguments_of(name, tmp_path_factory.getbasetemp())))
 
 
 def test_ceilings_are_of_questions_that_exist_and_those_of_cases_are_low():
@@ -60,7 +61,7 @@ def test_ceilings_are_of_questions_that_exist_and_those_of_cases_are_low():
     assert max(cases.values()) <= HIGHEST_CEILING_OF_CASE
 
 
-@pytest.mark.slow
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", [name for name in CEILINGS if name in QUESTIONS][::4])
 def test_work_does_not_depend_on_earlier_questions(name):
     with mock.patch("tests.work.test_ceilings.shared_reading"):

@@ -1,6 +1,6 @@
 """Upgrades by the real Helm, as `python -m tests.judges.helm` has recorded them."""
 
-from collections import Counter
+from operator import itemgetter
 
 import pytest
 
@@ -9,26 +9,30 @@ from tests.judges.helm.record import read
 from tests.judges.helm.verdicts import NO_CLUSTER, UNDECIDED, verdicts
 
 FOLDER = FIXTURES / "upgrades"
-MAX_NOT_CHECKED = 0.05
+RECORDS = {name: read(FOLDER / f"{name}.jsonl.gz") for name in ("helm-4.2.0", "helm-unwell-1.34")}
+UNDECIDED_WITH_DUMP_ALONE = {f"d-{n}" for n in (4, 53, 131, 143, 168, 174, 212, 213, 287, 290)}
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("name", ["helm-4.2.0", "helm-unwell-1.34"])
-def test_check_has_no_false_pass_and_no_false_error_on_recorded_upgrades(tmp_path, name):
-    records = read(FOLDER / f"{name}.jsonl.gz")
-    found = [
-        (record["seed"], how, said)
-        for record in records
-        for how, said in verdicts(record, tmp_path).items()
-    ]
-    unknown = Counter(how for _, how, said in found if said in UNDECIDED and how != NO_CLUSTER)
-
-    assert {record["outcome"] for record in records} == {"completes", "refused", "stuck"}
-    assert [each for each in found if each[2].startswith("false")] == []
-    assert max(unknown.values(), default=0) <= MAX_NOT_CHECKED * len(records)
+@pytest.mark.parametrize("name", RECORDS)
+def test_recordings_have_every_outcome(name):
+    assert {record["outcome"] for record in RECORDS[name]} == {"completes", "refused", "stuck"}
 
 
-@pytest.mark.slow
+@pytest.mark.sampled
+@pytest.mark.parametrize(
+    "record", [each for records in RECORDS.values() for each in records], ids=itemgetter("seed")
+)
+def test_check_has_no_false_pass_and_no_false_error_on_recorded_upgrades(tmp_path, record):
+    found = verdicts(record, tmp_path)
+    may_be_undecided = {NO_CLUSTER}
+    if record["seed"] in UNDECIDED_WITH_DUMP_ALONE:
+        may_be_undecided.add("dump alone")
+
+    assert [how for how, said in found.items() if said.startswith("false")] == []
+    assert {how for how, said in found.items() if said in UNDECIDED} <= may_be_undecided
+
+
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "record", read(FOLDER / "helm-failing-1.34.jsonl.gz"), ids=lambda record: record["seed"]
 )

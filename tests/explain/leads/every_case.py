@@ -12,6 +12,7 @@ from kschedx.snapshot.files.yaml_values import documents
 from tests.explain.leads import incidents
 from tests.explain.leads.incidents import TAKEN_AT, Raw
 from tests.questions import FIXTURES, QUESTIONS, ask
+from tests.sample import part_of
 
 
 class Case(NamedTuple):
@@ -55,8 +56,16 @@ def forecast(name: str) -> Case:
 
 
 @cache
-def cases() -> dict[str, Case]:
-    found = {n: read(q[:-2], Path(q[-1])) for n, q in QUESTIONS.items() if q[0] == "why"}
+def cases(part: int) -> dict[str, Case]:
+    """Return a tenth of the cases."""
+    asked = {n: q for n, q in QUESTIONS.items() if q[0] == "why" and part_of(n) == part}
+    found = {name: read(words[:-2], Path(words[-1])) for name, words in asked.items()}
+    return found | {name: case for name, case in _others().items() if part_of(name) == part}
+
+
+@cache
+def _others() -> dict[str, Case]:
+    found = {}
     for file in sorted(FIXTURES.glob("volcano/*/cluster.yaml")):
         case = read((), file)
         group = next(
@@ -71,7 +80,7 @@ def cases() -> dict[str, Case]:
 
 @cache
 def report_of(name: str) -> Raw:
-    return cases()[name].report()
+    return cases(part_of(name))[name].report()
 
 
 def name_of(item: Raw) -> str:

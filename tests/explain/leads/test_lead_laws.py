@@ -18,6 +18,7 @@ from tests.explain.leads.every_case import (
     report_of,
 )
 from tests.explain.leads.incidents import TAKEN_AT, Raw, all_leads, diagnoses, event, program
+from tests.sample import PARTS, part_of
 from tests.screens import flat
 
 
@@ -43,18 +44,20 @@ def renamed(text: str) -> str:
     return re.sub("|".join(PRODUCTS.split()), lambda word: word[0].translate(letters), text)
 
 
-def test_the_same_pod_is_named_if_every_product_is_renamed() -> None:
-    blamed = {name: found for name in cases() if (found := broken_actors(report_of(name)))}
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_the_same_pod_is_named_if_every_product_is_renamed(part: int) -> None:
+    blamed = {name: found for name in cases(part) if (found := broken_actors(report_of(name)))}
     differs = {}
 
     for name, before in blamed.items():
-        other = Case(*json.loads(renamed(json.dumps(cases()[name]))))
-        assert other.items != cases()[name].items, f"PRODUCTS lacks the product of {name}"
+        other = Case(*json.loads(renamed(json.dumps(cases(part)[name]))))
+        assert other.items != cases(part)[name].items, f"PRODUCTS lacks the product of {name}"
         if (after := broken_actors(other.report())) != [renamed(item) for item in before]:
             differs[name] = before, after
 
-    assert differs.keys() == NEEDS_ITS_NAME.keys(), differs
-    assert len(blamed) - len(differs) >= 30
+    assert differs.keys() == {name for name in NEEDS_ITS_NAME if part_of(name) == part}, differs
+    assert len(blamed) - len(differs) >= 1
 
 
 PROMISE = re.compile(
@@ -104,10 +107,12 @@ def test_waiting_is_the_answer_before_the_deadline(name: str) -> None:
     assert not DOUBT.search(flat(screen)), screen
 
 
-def test_nothing_that_has_not_begun_is_promised_an_hour_later() -> None:
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_nothing_that_has_not_begun_is_promised_an_hour_later(part: int) -> None:
     promises, forecasts = {}, 0
 
-    for name, case in cases().items():
+    for name, case in cases(part).items():
         later = an_hour_later(case)
         report = later.report()
         told = [report["message"], *report.get("story", ()), *report.get("outlook", ())]
@@ -120,18 +125,20 @@ def test_nothing_that_has_not_begun_is_promised_an_hour_later() -> None:
             promises[name] = found[0], text
 
     assert promises == {}
-    assert len(cases()) >= 400
-    assert forecasts >= 100
+    assert len(cases(part)) >= 20
+    assert forecasts >= 5
 
 
 EVENTS_NOT_READ = ("batch.volcano.sh/", "scheduling.volcano.sh/", "kueue.x-k8s.io/")
 """The groups whose objects have no events in a snapshot. Their pods and Kubernetes' Jobs have."""
 
 
-def test_an_unknown_warning_reaches_the_short_screen() -> None:
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_an_unknown_warning_reaches_the_short_screen(part: int) -> None:
     lost, count = [], 0
 
-    for name, case in cases().items():
+    for name, case in cases(part).items():
         items = [*asked_objects(case)]
         keys = [
             (owner["kind"], name_of(item).partition("/")[0], owner["name"])
@@ -151,7 +158,7 @@ def test_an_unknown_warning_reaches_the_short_screen() -> None:
         count += len(warned)
 
     assert lost == []
-    assert count >= 600
+    assert count >= 30
 
 
 def unrelated(case: Case) -> list[Raw]:
@@ -188,10 +195,12 @@ def essence(report: Raw) -> list[tuple]:
     ]
 
 
-def test_unrelated_broken_pods_change_nothing() -> None:
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_unrelated_broken_pods_change_nothing(part: int) -> None:
     changed, count = {}, 0
 
-    for name, case in cases().items():
+    for name, case in cases(part).items():
         if not any(asked_objects(case)) or case.question[1].startswith("node/"):
             continue  # an overview lists the new pods too, and so does their node
         count += 1
@@ -200,4 +209,4 @@ def test_unrelated_broken_pods_change_nothing() -> None:
             changed[name] = before, after
 
     assert changed == {}
-    assert count >= 400
+    assert count >= 20

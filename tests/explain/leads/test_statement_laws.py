@@ -6,9 +6,12 @@ import re
 from collections.abc import Iterator
 from typing import Any
 
+import pytest
+
 from kschedx.base.credentials import without_credentials
 from tests.explain.leads.every_case import TIMESTAMP, asked_objects, cases, report_of
 from tests.explain.leads.incidents import Raw, all_leads, diagnoses, event, made
+from tests.sample import PARTS
 from tests.screens import flat
 
 GUESS = re.compile(r"(?i)\b(probably|likely|perhaps|maybe|presumably|possibly|seems?|usually)\b")
@@ -62,10 +65,12 @@ def says(value: Any, quote: str) -> bool:
     return all(word in words for word in re.findall(r"\w+", quote.lower()))
 
 
-def test_each_reported_statement_has_a_field_that_says_it() -> None:
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_each_reported_statement_has_a_field_that_says_it(part: int) -> None:
     unfounded, count = [], 0
 
-    for name, case in cases().items():
+    for name, case in cases(part).items():
         for text, source in reported(report_of(name)):
             count += 1
             value = resolve(source, case.items)
@@ -73,13 +78,15 @@ def test_each_reported_statement_has_a_field_that_says_it() -> None:
                 unfounded.append((name, text, source))
 
     assert unfounded == []
-    assert count >= 300
+    assert count >= 15
 
 
-def test_no_headline_or_story_guesses() -> None:
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_no_headline_or_story_guesses(part: int) -> None:
     guesses = [
         (name, each["text"])
-        for name in cases()
+        for name in cases(part)
         for each in claims(report_of(name))
         if GUESS.search(QUOTE.sub("", each["text"]))
     ]
@@ -96,10 +103,12 @@ def has_replay(pod: Raw) -> bool:
     return bool(pod["blockers"] or pod["rejection"] or pod["feasibleCount"] or drift)
 
 
-def test_a_replayed_statement_has_a_replay_and_needs_no_event() -> None:
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_a_replayed_statement_has_a_replay_and_needs_no_event(part: int) -> None:
     unfounded, count = [], 0
 
-    for name, case in cases().items():
+    for name, case in cases(part).items():
         report = report_of(name)
         if not (texts := replayed(report)):
             continue
@@ -119,16 +128,18 @@ def test_a_replayed_statement_has_a_replay_and_needs_no_event() -> None:
         unfounded += [(name, text) for text in texts if text not in founded or QUOTE.search(text)]
 
     assert unfounded == []
-    assert count >= 200
+    assert count >= 10
 
 
 FAMILIAR = ("Failed", "FailedMount", "Unhealthy", "BackOff", "FailedCreate", "ProvisioningFailed")
 
 
-def test_a_familiar_warning_is_on_the_short_screen_or_repeated() -> None:
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_a_familiar_warning_is_on_the_short_screen_or_repeated(part: int) -> None:
     lost, count = [], 0
 
-    for name, case in cases().items():
+    for name, case in cases(part).items():
         asked = [each for each in asked_objects(case) if "." not in each["apiVersion"]]
         if not asked:
             continue
@@ -146,7 +157,7 @@ def test_a_familiar_warning_is_on_the_short_screen_or_repeated() -> None:
             lost.append((name, reason))
 
     assert lost == []
-    assert count >= 400
+    assert count >= 20
 
 
 NOISE = (
@@ -161,10 +172,12 @@ NOISE = (
 LONG_AGO = "2001-01-01T00:00:00Z"
 
 
-def test_old_and_unrelated_events_change_no_headline() -> None:
+@pytest.mark.sampled
+@pytest.mark.parametrize("part", PARTS)
+def test_old_and_unrelated_events_change_no_headline(part: int) -> None:
     changed, count = {}, 0
 
-    for name, case in cases().items():
+    for name, case in cases(part).items():
         asked = list(asked_objects(case))
         dated = [each for each in asked if each["metadata"].get("creationTimestamp")]
         if not dated:
@@ -182,4 +195,4 @@ def test_old_and_unrelated_events_change_no_headline() -> None:
             changed[name] = before, after
 
     assert changed == {}
-    assert count >= 200
+    assert count >= 10

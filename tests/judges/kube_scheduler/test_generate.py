@@ -28,6 +28,7 @@ PROGRAMS: Final = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "family", [each for each in FAMILIES | DEVICE_FAMILIES if each != "devices"]
 )
@@ -53,6 +54,7 @@ def _startless_or_equal(objects: list[Object], node: str) -> tuple[int, int]:
     return len(running) - len(started), len(started) - len(set(started))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("family", _ORDERED)
 def test_generated_victims_have_no_ties(family: str) -> None:
     for case in cases(family, _ORDERED[family], "order", FIRST):

@@ -12,6 +12,7 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.decision import Decision, decision_of
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from tests.builders import RELEASE, cluster, node, pod
+from tests.laws import share_of
 
 HOST: Final = "kubernetes.io/hostname"
 NODES: Final = st.sampled_from(["n0", "n1", "n2"])
@@ -79,7 +80,7 @@ def essence(decision: Decision) -> object:
     )
 
 
-@settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow])
+@settings(max_examples=share_of(150), deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(st.lists(SPECS, min_size=1, max_size=2), st.data())
 def test_cached_decisions_equal_fresh_ones_while_the_cluster_changes(
     specs: list[dict[str, Any]], data: st.DataObject

@@ -18,10 +18,10 @@ from kschedx.schedulers.volcano.scheduler import run
 from kschedx.schedulers.volcano.session import Session
 from kschedx.schedulers.volcano.world import SessionCache
 from tests.conformance.volcano import Object, cluster_of
-from tests.laws import conditional_law
+from tests.laws import conditional_law, share_of
 from tests.schedulers.volcano.objects import gang, node, queue
 
-LAWS: Final = settings(max_examples=40, suppress_health_check=[HealthCheck.too_slow])
+LAWS: Final = settings(max_examples=share_of(40), suppress_health_check=[HealthCheck.too_slow])
 MOST_PODS: Final = 6
 """Of one node."""
 CONFIGURATION: Final = """

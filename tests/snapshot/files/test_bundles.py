@@ -25,6 +25,7 @@ from kschedx.snapshot.files import archives
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
 from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.snapshot import Snapshot
+from tests.laws import share_of
 
 Files = Mapping[str, str]
 
@@ -308,7 +309,7 @@ def test_utf_16_file_is_read_and_latin_1_file_is_an_error(tmp_path: Path) -> Non
 WHOLE = {name: packed(files) for name, files in BUNDLES.items()}
 
 
-@settings(max_examples=150, deadline=None)
+@settings(max_examples=share_of(150), deadline=None)
 @given(data=st.data(), name=st.sampled_from(sorted(WHOLE)), squeezed=st.booleans())
 def test_damaged_bundles_cause_one_error_message(
     tmp_path_factory: pytest.TempPathFactory, data: st.DataObject, name: str, squeezed: bool

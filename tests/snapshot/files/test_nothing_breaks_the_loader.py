@@ -15,6 +15,7 @@ from kschedx.base.errors import KschedxError
 from kschedx.cluster.accounting import Accounting
 from kschedx.cluster.views import ClusterView
 from kschedx.snapshot.kinds import ALL
+from tests.laws import share_of
 from tests.loading import load
 
 ROOT = Path(__file__).parents[3]
@@ -25,7 +26,7 @@ NAMES = ("f.json", "f.yaml", "f", "f.json.gz")
 
 fuzzed = settings(
     deadline=None,
-    max_examples=150,
+    max_examples=share_of(150),
     suppress_health_check=[HealthCheck.function_scoped_fixture, HealthCheck.too_slow],
 )
 json_values = st.recursive(

@@ -21,6 +21,7 @@ from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.save import encode_snapshot
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.snapshot import Snapshot
+from tests.laws import share_of
 
 PLACE = re.compile(r", line \d+(, column \d+)?")
 OTHER_LIST = {"items": [{"metadata": {"name": "no item of this one"}}], "kind": "Odd"}
@@ -108,7 +109,9 @@ def outcome(path: Path, long_from: int) -> tuple[object, ...]:
 
 
 @settings(
-    deadline=None, max_examples=100, suppress_health_check=[HealthCheck.function_scoped_fixture]
+    deadline=None,
+    max_examples=share_of(100),
+    suppress_health_check=[HealthCheck.function_scoped_fixture],
 )
 @given(
     text=st.sampled_from([*IN_PARTS.values()]),

@@ -195,7 +195,6 @@ def test_endless_redirects_are_an_error(tmp_path: Path) -> None:
             connect(ClusterOptions(kubeconfig=str(path))).get("/version")
 
 
-@pytest.mark.slow
 def test_oversized_response_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """A few compressed bytes can unpack to any size."""
     monkeypatch.setattr(client, "MAX_ANSWER_BYTES", 2**22)
@@ -209,7 +208,6 @@ def test_oversized_response_is_an_error(tmp_path: Path, monkeypatch: pytest.Monk
             list(answer.more)
 
 
-@pytest.mark.slow
 def test_a_compressed_list_can_be_decoded_before_its_end_arrives(tmp_path: Path) -> None:
     text = b"".join(b'{"metadata":{"name":"pod-%d"}},' % number for number in range(400_000))
     packed, begun = gzip.compress(text, 1), threading.Event()
