@@ -259,6 +259,7 @@ def test_the_running_pods_of_a_ray_service_are_not_created_again(found):
     assert found([*NODES, *pods], [NEW["RayService"][0]("3")]) == []
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("stored", [False, True], ids=["only its pods", "with the resource"])
 @pytest.mark.parametrize(("make", "pods"), RUNNING.values(), ids=RUNNING.keys())
 def test_a_change_is_applied_to_the_running_pods(run, found, make, pods, stored):

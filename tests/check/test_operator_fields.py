@@ -345,6 +345,7 @@ def test_fix_names_the_field_that_holds_the_value(run, row, setting):
         assert {re.sub(r"\[.*?\]", "[0]", field) for field in named} == {expected}
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("row", "setting"), cells("tolerations".__eq__))
 def test_tolerations_open_tainted_nodes(found, row, setting):
     assert (
@@ -353,6 +354,7 @@ def test_tolerations_open_tainted_nodes(found, row, setting):
     assert found(TAINTED, [manifest(row, **{setting: [{"key": "db", "operator": "Exists"}]})]) == []
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("row", "setting"), cells(lambda setting: setting not in (*FAULTS, "tolerations"))
 )

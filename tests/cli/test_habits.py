@@ -55,6 +55,7 @@ def test_name_of_another_namespace_is_no_all_clear(typed: Typed) -> None:
     assert (code, err.splitlines()[0]) == (3, "error[no-such-pod]: no pod batch in namespace prod")
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     "line",
     [

@@ -43,6 +43,7 @@ def limited(*arguments: str) -> subprocess.CompletedProcess[str]:
     )
 
 
+@pytest.mark.sampled
 def test_a_small_gzip_file_cannot_fill_the_memory(tmp_path: Path) -> None:
     path = tmp_path / "bomb.json.gz"
     path.write_bytes(gzip.compress(bytes(300 << 20), 1))
@@ -309,6 +310,7 @@ def test_costly_objects_of_a_tenant_do_not_stall_an_answer(
     assert (done.returncode, done.stderr) == (0, "")
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("command", ["simulate-upgrade --all", "check {} -o json", "verify"])
 def test_cyclic_owner_references_do_not_hang(command: str, tmp_path: Path) -> None:
     cluster = tmp_path / "cluster.json"

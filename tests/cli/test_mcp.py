@@ -85,6 +85,7 @@ def proved(file: str, name: str, given: dict[str, Any]) -> dict[str, Any]:
     return asyncio.run(ask())
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("tool", EVERY_TOOL)
 def test_every_statement_has_a_code_and_a_proof(tool: str) -> None:
     answer = proved("example:pending", tool, EVERY_TOOL[tool])
@@ -237,6 +238,7 @@ stringData: {token: s3cret}
 """
 
 
+@pytest.mark.sampled
 def test_client_starts_the_server_and_all_tools_are_read_only() -> None:
     async def ask() -> tuple[list[Any], tuple[bool, str]]:
         arguments = ["-m", "kschedx", "mcp", "-f", "example:pending"]
@@ -289,6 +291,7 @@ status: {allocatable: {cpu: 200, memory: 900Gi, pods: 110}}
 """
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("tool", EVERY_TOOL)
 def test_every_tool_answers_about_a_changed_copy(tool: str) -> None:
     given = EVERY_TOOL[tool]

@@ -104,6 +104,7 @@ def test_one_unavailable_node_is_not_blamed_for_a_full_pool(tmp_path, spec, fix)
     assert screen.fixes[0].action.startswith(f"{fix} to pool general")
 
 
+@pytest.mark.sampled
 def test_amount_for_a_rollout_says_that_pending_pods_take_part_of_it():
     fix = Screen.of(ask("simulate-upgrade", "deploy/checkout", *EXAMPLE).out).fixes[0]
 

@@ -57,6 +57,7 @@ def terminal_without_delay(monkeypatch: pytest.MonkeyPatch) -> Terminal:
     return terminal
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("command", "doing"),
     [

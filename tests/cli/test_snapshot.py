@@ -58,6 +58,7 @@ def test_snapshot_prints_a_summary_as_json(
     assert report["sizeBytes"] == Path(file).stat().st_size
 
 
+@pytest.mark.sampled
 def test_saved_snapshot_gives_the_same_answer(tmp_path: Path, capsys: Captured) -> None:
     file = str(tmp_path / "s.json")
     run(["snapshot", file, "-f", "example:spread"])

@@ -59,6 +59,7 @@ def test_real_troubleshoot_bundle_is_explained_and_verified(ask: Ask) -> None:
     assert set(outcomes(ask(file, "simulate-upgrade", "--all")).values()) == {"completes"}
 
 
+@pytest.mark.sampled
 def test_real_harvester_bundle_is_explained_and_verified(ask: Ask) -> None:
     file = "real/harvester-1.21.zip"
     report = ask(file, "verify")

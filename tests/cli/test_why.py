@@ -27,6 +27,7 @@ ENDS: dict[str, tuple[tuple[str, ...], int]] = {
 }
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(("arguments", "code"), ENDS.values(), ids=ENDS.keys())
 def test_answer_goes_to_stdout_with_the_expected_exit_code(
     capsys: pytest.CaptureFixture[str], arguments: tuple[str, ...], code: int
@@ -252,6 +253,7 @@ def test_verbose_reports_the_input(capsys: pytest.CaptureFixture[str]) -> None:
     assert "12 Node" in capsys.readouterr().err
 
 
+@pytest.mark.sampled
 def test_same_input_gives_the_same_bytes() -> None:
     def output(seed: str, columns: str) -> bytes:
         environment = {**os.environ, "PYTHONHASHSEED": seed, "COLUMNS": columns}
@@ -291,6 +293,7 @@ def on_terminal(*arguments: str, columns: int, **environment: str) -> str:
     return b"".join(chunks).decode().replace("\r\n", "\n")
 
 
+@pytest.mark.sampled
 def test_a_terminal_gets_colour_and_its_own_width() -> None:
     text = on_terminal(*API_7, "--details", columns=140)
 
@@ -299,6 +302,7 @@ def test_a_terminal_gets_colour_and_its_own_width() -> None:
     assert 100 < max(map(len, re.sub(r"\x1b\[[\d;]*m", "", text).splitlines())) <= 140
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("arguments", "environment"),
     [(("--no-color",), {}), ((), {"NO_COLOR": "1"}), ((), {"TERM": "dumb"})],

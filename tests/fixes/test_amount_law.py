@@ -94,6 +94,7 @@ def answer_to(case, folder, *options):
     return ask(*case.command.split(), "-f", str(folder / "cluster.json"), "--complete", *options)
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", BUILT)
 def test_amount_is_round_and_has_a_step_that_misses_the_goal(name, tmp_path):
     case = BUILT[name]

@@ -94,7 +94,7 @@ def test_screen_of_a_rollout_has_all_harm(name: str, monkeypatch: pytest.MonkeyP
 @pytest.mark.sampled
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("seed", SEEDS)
-def test_screen_of_a_crowded_cluster_has_all_harm(seed: int, command: str, tmp_path: Path) -> None:
+def test_screen_of_a_crowded_cluster_says_all_harm(seed: int, command: str, tmp_path: Path) -> None:
     assert unsaid_harm(*answered_in(crowded(seed), command, tmp_path)) == []
 
 

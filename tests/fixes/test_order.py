@@ -28,6 +28,7 @@ HARDWARE = ("kubernetes.io/arch=", "kubernetes.io/os=", "accelerator=", "pool=")
 """The labels of machines that a pod cannot do without."""
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("name", [name for name in QUESTIONS if QUESTIONS[name][0] == "why"])
 def test_new_node_is_first_only_if_no_suitable_node_has_room(name: str) -> None:
     report = json.loads(answer_to(name, "-o", "json").out or "{}")

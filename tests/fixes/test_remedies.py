@@ -26,6 +26,7 @@ def codes(*objects: Object) -> list[str]:
     return ["+".join(fix.codes) for fix in fixes_for(*objects).items]
 
 
+@pytest.mark.sampled
 def test_new_node_is_first_only_if_the_cluster_is_full() -> None:
     full = node("a"), pod("other", requests={"cpu": "2"}, node="a")
 

@@ -58,6 +58,7 @@ def test_answer_begins_with_the_verdict_and_the_rows_of_the_card(question: tuple
     assert not card.outlook or card.outlook in [each["text"] for each in statements]
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("question", [*CARDS, *OTHERS])
 def test_every_proof_resolves_and_no_text_is_repeated(question: tuple[str, ...]) -> None:
     statements = statements_of(question)

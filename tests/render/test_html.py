@@ -86,6 +86,7 @@ def printed(command: str, output: str) -> str:
     return out.getvalue()
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("command", COMMANDS.values(), ids=COMMANDS)
 def test_a_page_is_one_file_that_runs_only_its_own_code(command: str) -> None:
     page = Parsed(printed(command, "html"))
@@ -101,6 +102,7 @@ def test_a_page_is_one_file_that_runs_only_its_own_code(command: str) -> None:
         assert f"{kind}-src 'sha256-{digest}'" in policy
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize("command", COMMANDS.values(), ids=COMMANDS)
 def test_page_contains_the_verdict_and_the_fixes_of_the_report(command: str) -> None:
     page = Parsed(printed(command, "html")).text

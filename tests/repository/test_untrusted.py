@@ -188,6 +188,7 @@ def fake_helm(tmp_path, monkeypatch, script):
     monkeypatch.setenv("PATH", str(tmp_path / "bin"))
 
 
+@pytest.mark.sampled
 @pytest.mark.parametrize(
     ("script", "reason"),
     [

@@ -206,6 +206,7 @@ def test_drain_recreates_the_pods(run, target):
     assert (workload["before"], workload["after"], workload["recreated"]) == (2, 2, True)
 
 
+@pytest.mark.sampled
 @each_kind
 @pytest.mark.parametrize("options", ["", "--redact"])
 def test_saved_snapshot_gives_the_same_outcome_and_keeps_no_variable(

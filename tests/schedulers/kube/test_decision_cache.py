@@ -211,6 +211,7 @@ def test_cached_decisions_equal_fresh_ones_for_pods_whose_filters_read_other_nod
     assert min(kinds.values()) > 300
 
 
+@pytest.mark.sampled
 def test_cached_decisions_equal_fresh_ones_while_many_pods_wait_for_victims(tmp_path, monkeypatch):
     decide, nominated = DecisionCache.decide, set()
 
