@@ -56,9 +56,11 @@ from kschedx.scenarios.drain.risks import (
 from kschedx.scenarios.drain.summary import DrainSummarizer
 from kschedx.scenarios.drain.webhooks import eviction_webhooks
 from kschedx.scenarios.rollout.report import Search
-from kschedx.scenarios.summary import assumption_row
+from kschedx.scenarios.summary import ONE_ORDER, assumption_row
+from kschedx.simulate.effect import Effect
 from kschedx.simulate.orders import MAX_RUNS, explore, share_for
 from kschedx.simulate.outcome import DrainEndState
+from kschedx.simulate.sampling import Sampled, may_vary, sample_effects
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -116,15 +118,18 @@ def simulate_drain(
     is_blocked = outcome.finding or (outcome is DrainOutcome.BY_FORCE and bool(stuck.blocked))
     blockers = find_blockers(stuck, on_progress) if is_blocked else None
     end_state = end_state_beyond_blockers(worst, blockers)
-    summarizer = DrainSummarizer(simulated, worst, outcome, end_state, blockers)
-    summary = summarizer.summary()
+    sampled = _effects(simulated, explored.all_runs, is_small=order == "both")
+    summary = DrainSummarizer(
+        simulated, worst, outcome, end_state, sampled.effects, blockers
+    ).summary()
     rows = (*summary.rows, *_doubts(seen), *setup.doubt_rows(snapshot))
+    rows += (ONE_ORDER,) if sampled.is_one_of_many else ()
     decisive = [name for name in nodes if name == simulated.stopped_at] or nodes
     report = DrainReport(
         cause=summary.cause,
         symptom=summary.symptom,
         outage=summary.outage,
-        harmed=summarizer.harmed,
+        effects=sampled.effects,
         place=summary.place,
         has_begun=not not_cordoned(decisive, maintenance.cluster),
         is_conditional=summary.is_conditional,
@@ -153,6 +158,22 @@ def simulate_drain(
     if plan.fixes and not blockers and simulated.world.webhooks.doubted:
         return replace(report, fixes=webhook_fixes(simulated, worst))
     return _with_fixes(report, blockers, end_state) if plan.fixes and blockers else report
+
+
+def _effects(
+    worst: SimulatedMaintenance, runs: Sequence[SimulatedMaintenance], *, is_small: bool
+) -> Sampled:
+    """Return the effects in the `worst` run, in the `runs` that end like it, and in samples."""
+
+    def effects_of(run: SimulatedMaintenance) -> tuple[Effect, ...] | None:
+        return run.effects if run.world.settled and run.stopped_at == worst.stopped_at else None
+
+    if not (is_small and worst.world.settled and may_vary(worst.effects)):
+        return Sampled(worst.effects, is_one_of_many=may_vary(worst.effects))
+    plan = worst.maintenance
+    others = (effects_of(each) for each in runs if each is not worst and each.maintenance is plan)
+    known = [worst.effects, *filter(None, others)]
+    return sample_effects(known, lambda c: effects_of(plan.simulate(c)), len(plan.cluster.nodes))
 
 
 def _with_fixes(report: DrainReport, blockers: Blockers, anyway: DrainEndState) -> DrainReport:

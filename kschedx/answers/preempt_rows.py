@@ -16,7 +16,8 @@ from kschedx.fixes.outcome_rows import what_stops_the_rest, why_uncertain
 from kschedx.reports.preempt import PreemptReport
 from kschedx.reports.victims import EvictedPod, HigherPriority
 from kschedx.rows.row import Label, Row, in_label_order
-from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome
+from kschedx.simulate.effect import BARE_POD
+from kschedx.simulate.outcome import Evictions, Outcome
 
 
 def with_rows(report: PreemptReport, explanation: Explanation, words: Wording) -> PreemptReport:

@@ -12,7 +12,6 @@ from kschedx.base.words import has_hidden_characters, join_names
 from kschedx.check.delivery import ManifestChange
 from kschedx.check.findings import Finding, Severity
 from kschedx.reports.check import CheckReport
-from kschedx.rows.row import Label
 from kschedx.snapshot.repository.clusters import Cluster
 from kschedx.snapshot.repository.origins import Edits
 from kschedx.snapshot.repository.patches import unified_diff
@@ -65,7 +64,7 @@ def _obstacle(wanted: _Wanted) -> str:
     if not wanted.finding.fixes:
         return "no fix is known"
     fix = wanted.finding.fixes[0]
-    if any(row.label is Label.HARM and not row.is_detail for row in fix.rows):
+    if fix.has_price:
         return "fix 1 does harm, so a person has to decide"
     if first_wish(wanted.finding, wanted.cluster, ()) is None:
         return "fix 1 is a manual step, or changes more than these manifests"

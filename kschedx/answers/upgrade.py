@@ -54,11 +54,14 @@ from kschedx.scenarios.rollout.report import RolloutOutcome, Search
 from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.scenarios.rollout.summary import RolloutSummarizer
 from kschedx.scenarios.stopped_rollout import with_rollback
-from kschedx.scenarios.summary import assumption_row
+from kschedx.scenarios.summary import ONE_ORDER, assumption_row
+from kschedx.simulate.change import waits_for_deletion
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.facts import Basis
-from kschedx.simulate.orders import MAX_RUNS, Exploration, explore, share_for
-from kschedx.simulate.rollout import Rollout, SimulatedRollout, waits_for_deletion
+from kschedx.simulate.effect import Effect
+from kschedx.simulate.orders import MAX_RUNS, Choices, Exploration, explore, share_for
+from kschedx.simulate.rollout import Rollout, SimulatedRollout
+from kschedx.simulate.sampling import Sampled, sample_effects
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.snapshot import Snapshot
@@ -142,7 +145,7 @@ def simulate_upgrade(
         extra = extra_pods(control_plane, snapshot)
         new_pods, new_pod, simulated = search_blocking_pod(simulated, extra)
     after_wait, simulated = simulated, simulated.with_lasting_wait()
-    stuck = StuckRollout(simulated, new_pod)
+    stuck = StuckRollout(simulated, new_pod, tests_blame=True)
     worst, best = stuck.run, None
     if simulated.succeeds != explored.best.succeeds:
         best = describe(explored.best)
@@ -170,12 +173,21 @@ def simulate_upgrade(
         *assumptions_on([admitted], assumed=True),
         *((ignored_fields_sentence(scheduler.name, ignored),) if ignored else ()),
     )
+    sampled = _effects(simulated, explored.all_runs, options)
+    long_grace = any(_long_grace_period(simulated))
     summarizer = RolloutSummarizer(
-        simulated, worst, outcome, new_pod, rollout.owner in options.dips
+        simulated,
+        worst,
+        outcome,
+        sampled.effects,
+        new_pod,
+        rollout.owner in options.dips,
+        long_grace,
     )
     summary = summarizer.summary([row for row in options.rows if row.label is Label.HARM])
     others = (row for row in shared_rows(options, snapshot, setup) if row.label is not Label.HARM)
     rows = (*summary.rows, *map(assumption_row, () if worst.is_refused else doubts), *others)
+    rows += (ONE_ORDER,) if sampled.is_one_of_many else ()
     is_new, autoscaled = Owner.of(old) not in stored, control_plane.autoscaling is not None
     node_start = format_duration(setup.autoscaler.node_start_seconds)
     wait = simulated.lasting_wait if outcome is RolloutOutcome.HELD else None
@@ -185,7 +197,7 @@ def simulate_upgrade(
         outage=summary.outage,
         rows=within_card(rows, keep=[Label.PREEMPTION]),
         outlook=summary.outlook,
-        harmed=worst.end_state.lasting_losses,
+        effects=() if worst.is_refused else sampled.effects,
         preempts=any(
             e.code == "preempts" and e.workload == rollout.owner for e in simulated.events
         ),
@@ -208,7 +220,7 @@ def simulate_upgrade(
         search=Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs)),
         new_pod=new_pod,
         new_pods=new_pods,
-        long_grace=any(_long_grace_period(simulated)),
+        long_grace=long_grace,
         assumptions=(
             describe_timing(options.timing),
             *([f"the autoscaler's new nodes are ready after {node_start}"] if autoscaled else ()),
@@ -231,6 +243,25 @@ def simulate_upgrade(
     comparable = options.policies and scheduler is setup.scheduler and not simulated.doubted_pods
     report = _with_fixes(report, stuck, pods_of(snapshot, old))
     return replace(report, policies=compare_policies(stuck, outcome)) if comparable else report
+
+
+def _effects(
+    worst: SimulatedRollout, runs: Sequence[SimulatedRollout], options: UpgradeOptions
+) -> Sampled:
+    """Return the effects in the `worst` run, in the other `runs`, and in samples if they vary."""
+    if options.order != "both" or not worst.world.settled:
+        return Sampled(worst.result.effects)
+    if not any(each.is_bystander for each in worst.result.effects):
+        runs = [each for each in runs if each.succeeds != worst.succeeds]
+    others = (each for each in runs if each is not worst and each.world.settled)
+    known = [each.result.effects for each in (worst, *others)]
+    endings = {each.succeeds for each in (worst, *runs)}
+
+    def simulate(choices: Choices) -> tuple[Effect, ...] | None:
+        run = worst.rollout.simulate(choices)
+        return run.result.effects if run.world.settled and run.succeeds in endings else None
+
+    return sample_effects(known, simulate, len(worst.world.initial.cluster.nodes))
 
 
 def _explore(rollout: Rollout, options: UpgradeOptions) -> Exploration[SimulatedRollout]:

@@ -254,7 +254,7 @@ def _summary(
         else (),
         missing=missing,
         cause=cause,
-        harmed=report.harmed,
+        effects=report.effects,
         strategy_step=run.strategy_step,
     )
 

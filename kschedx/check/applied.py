@@ -9,7 +9,7 @@ Quota usage is calculated from the existing pods.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 
 from kschedx.api.core import Namespace, ServiceAccount
 from kschedx.api.meta import Object, StringMap
@@ -33,39 +33,26 @@ from kschedx.check.targets import (
     only_grows,
     workloads_of,
 )
-from kschedx.cluster.clock import Timing
 from kschedx.cluster.mutations.new_pod import admit_pod, next_pod_of
-from kschedx.cluster.ownership import Owner, is_one_per_node
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal, refusals
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.workload import jobs_of, state_of
 from kschedx.scenarios.rollout.capacity_proof import CapacityProof
+from kschedx.simulate.change import Apply, Change, CreateClaims, CreatePod, MarkNew, Settle, Step
+from kschedx.simulate.conditions import Conditions
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.rollout import change_and_delete
-from kschedx.simulate.simulation import Simulation
+from kschedx.simulate.run import Result, run
 from kschedx.simulate.world import World
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.defaults import apply_defaults, with_defaults
-from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _WITH_NEW_SPEC = (PodDisruptionBudget, ResourceQuota, VerticalPodAutoscaler)
 _CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
 """The kinds of objects that the simulation creates itself, so that controllers react."""
-
-
-class _AppliedWorld(World):
-    """A simulated cluster that skips one step of the DaemonSet controller.
-
-    When a DaemonSet's pod becomes Ready, the DaemonSet is not reconciled again.
-    """
-
-    def make_ready(self, live: LivePod) -> None:
-        super().make_ready(live)
-        if live.owner is not None and is_one_per_node(live.pod):
-            self.dirty.pop(live.owner, None)
 
 
 class Applied(Record, dict=True):
@@ -81,8 +68,6 @@ class Applied(Record, dict=True):
     """The workloads whose pods the API server rejects, with the reasons."""
     doubts: Mapping[ObjectName, CreationRefusal]
     """The workloads with a recorded refusal that may or may not last."""
-    world: World
-    """The simulated cluster in its final state. It must not be changed."""
     control_plane: ControlPlane
     with_fixes: bool
     """Whether to search for fixes.
@@ -90,6 +75,38 @@ class Applied(Record, dict=True):
     Fixes are not needed when checking the manifests of --base, whose findings are only used for
     comparison.
     """
+    rolling: tuple[CheckTarget, ...] = ()
+    """The changed workloads that are rolled out too, after the new pods have been placed."""
+
+    @cached_property
+    def result(self) -> Result:
+        return run(self.control_plane, self.with_non_workloads, self._change())
+
+    @property
+    def world(self) -> World:
+        """The simulated cluster in its final state. It must not be changed."""
+        return self.result.world
+
+    def _change(self) -> Change:
+        """Create and scale the workloads, and then roll out those in `rolling`."""
+        release, new = self.control_plane.server, list(self.new_or_scaled)
+        claims = self.delivery.manifests.objects.all(PersistentVolumeClaim).values()
+        admission = Admission(self.with_non_workloads, release)
+        pods = (target.item for target in new if isinstance(target.item, Pod))
+        smaller = [t for t in self.targets if t.change == SAME and t.item is not t.before]
+        steps: list[Step] = [
+            MarkNew(tuple(target.owner for target in new if target.change == NEW)),
+            *(CreatePod(admit_pod(pod, admission, f"applied-{pod.key}")) for pod in pods),
+            Apply(tuple(workloads_of((*smaller, *new)))),
+            Settle(),
+        ]
+        if self.rolling:
+            steps += Apply(tuple(workloads_of(self.rolling)), deletes_old_pods=True), Settle()
+        return Change(
+            tuple(steps),
+            conditions=Conditions(syncs_ready_daemons=False),
+            setup=(CreateClaims(tuple(apply_defaults(claim, release) for claim in claims)),),
+        )
 
     @property
     def before(self) -> Snapshot:
@@ -146,22 +163,16 @@ class Applied(Record, dict=True):
             if target.shown not in self.refused and not target.why_not_simulated:
                 yield target
 
-    @cached_property
+    @property
     def after(self) -> Snapshot:
         """A snapshot of the cluster at the end of the simulation."""
-        world = self.world
-        objects: dict[type[Object], dict[str, Object]] = {kind: {} for kind in WORKLOADS}
-        for item in world.store.workloads.values():
-            if type(item) in objects:  # an operator's workload is derived from its pods
-                objects[type(item)][key_of(item)] = item
-        pods: dict[str, Object] = {key: _as_stored(live) for key, live in world.store.pods.items()}
-        return replace(world.snapshot, objects={**world.snapshot.objects, **objects, Pod: pods})
+        return self.result.snapshot
 
     @cached_property
     def rolled_out(self) -> Applied:
         """The result of a simulation that also rolls out the changed workloads."""
         rolling = [target for target in self.changed if not changes_only_images(target)]
-        return _simulate(self, rolling) if rolling else self
+        return replace(self, rolling=tuple(rolling)) if rolling else self
 
     @cached_property
     def for_new_pods(self) -> Applied:
@@ -192,17 +203,6 @@ class Applied(Record, dict=True):
         return CapacityProof(self.control_plane, self.after)
 
 
-def _as_stored(live: LivePod) -> Pod:
-    """Return a simulated pod in the form in which a snapshot stores it.
-
-    If the pod became Ready during the simulation, what its status says against that is removed.
-    """
-    pod = live.pod
-    if not live.ready or pod.ready:
-        return pod
-    return replace(pod, status=replace(pod.status, conditions=(), container_statuses=()))
-
-
 def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool = True) -> Applied:
     """Apply the manifests to a simulated cluster, and run it until nothing changes any more."""
     release = control_plane.server
@@ -215,8 +215,9 @@ def apply(delivery: Delivery, control_plane: ControlPlane, *, with_fixes: bool =
             refused[target.shown] = tuple(certain.values())
         elif found:
             doubts[target.shown] = found[0]
-    world = _AppliedWorld(control_plane, cluster, Timing())
-    return _simulate(Applied(delivery, cluster, refused, doubts, world, control_plane, with_fixes))
+    applied = Applied(delivery, cluster, refused, doubts, control_plane, with_fixes)
+    _ = applied.result  # now, so that no search is charged for it
+    return applied
 
 
 def _refusals_of(
@@ -243,31 +244,6 @@ def recorded_for(target: CheckTarget, cluster: Snapshot) -> Owner:
     cron = cluster.get(CronJob, f"{shown.namespace}/{shown.name}")
     jobs = jobs_of(cron, cluster) if cron is not None and shown.kind == cron.kind_name else ()
     return Owner.of(jobs[-1]) if jobs else target.owner
-
-
-def _simulate(start: Applied, rolling: Sequence[CheckTarget] = ()) -> Applied:
-    """Create and scale the workloads in a simulation, then roll out those in `rolling`."""
-    control_plane, release = start.control_plane, start.control_plane.server
-    world = (
-        _AppliedWorld(control_plane, start.with_non_workloads, Timing()) if rolling else start.world
-    )
-    claims = start.delivery.manifests.objects.all(PersistentVolumeClaim).values()
-    world.create_claims(apply_defaults(claim, release) for claim in claims)
-    simulation = Simulation(world)
-    simulation.start()
-    new = list(start.new_or_scaled)
-    world.new_workloads.update(target.owner for target in new if target.change == NEW)
-    admission = Admission(start.with_non_workloads, release)
-    for target in new:
-        if isinstance(target.item, Pod):
-            world.create(admit_pod(target.item, admission, f"applied-{target.item.key}"), None)
-    smaller = [t for t in start.targets if t.change == SAME and t.item is not t.before]
-    simulation.apply_workloads(workloads_of((*smaller, *new)))
-    simulation.run()
-    if rolling:
-        change_and_delete(simulation, workloads_of(rolling))
-        simulation.run()
-    return replace(start, world=world)
 
 
 def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:

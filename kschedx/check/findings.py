@@ -19,7 +19,7 @@ from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.moves import moved_pods
 from kschedx.fixes.fix import Fix
 from kschedx.rows.row import Label, Row, within_card
-from kschedx.simulate.outcome import LastingLoss
+from kschedx.simulate.effect import Effect, LastingLoss, lasting_losses
 from kschedx.snapshot.files.field_path import FieldPath, ManifestField
 from kschedx.snapshot.snapshot import Source
 
@@ -137,12 +137,17 @@ class Finding(Record):
     """The API server's refusal of the object's pods, if the finding is about that."""
     has_assumptions: Hidden[bool] = False
     """Whether the rows say what admission is assumed to add to pods, as those of a rollout do."""
-    harmed: tuple[LastingLoss, ...] = ()
-    """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
+    effects: tuple[Effect, ...] = ()
+    """What happens to the Ready pods of each workload that the object's change touches."""
     correction: Hidden[tuple[tuple[str, str | int | None], ...]] = ()
     """The values that a manual fix 1 gives `field`, or the keys beside it. None removes one."""
     clusters: tuple[str, ...] = ()
     """The folders of the clusters that have the finding, if the input is for several."""
+
+    @published
+    def harmed(self) -> tuple[LastingLoss, ...]:
+        """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
+        return lasting_losses(self.effects)
 
     def with_rows(self, *rows: Row) -> Finding:
         """Return the finding with these rows too, in the order and the number of a card."""

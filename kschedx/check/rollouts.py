@@ -20,7 +20,7 @@ from kschedx.fixes.fix import Fix, for_manifests
 from kschedx.rows.row import Label, Row
 from kschedx.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.scenarios.rollout.report import RolloutOutcome, RolloutRun
-from kschedx.simulate.outcome import LastingLoss
+from kschedx.simulate.effect import Effect, harmed_in
 from kschedx.snapshot.snapshot import Snapshot
 
 MAX_ROLLOUTS_TOGETHER: Final = 6
@@ -46,7 +46,7 @@ class RolloutResult(Protocol):
     @property
     def suspects(self) -> tuple[Suspect, ...]: ...
     @property
-    def harmed(self) -> tuple[LastingLoss, ...]: ...
+    def effects(self) -> tuple[Effect, ...]: ...
     @property
     def preempts(self) -> bool: ...
     @property
@@ -98,7 +98,7 @@ class RolloutProblem(Record):
             suspects=stuck_fields(target, result),
             blames_other_object=bool(result.worst.refusals),
             has_assumptions=True,
-            harmed=result.harmed,
+            effects=result.effects,
         )
 
 
@@ -143,7 +143,7 @@ def rollout_problems(applied: Applied, simulate: Simulate) -> Iterator[RolloutPr
             result = roll(applied.with_non_workloads, target.rollable, also=in_order)
         elif result.outcome.finding:
             result = _unstuck_in_manifest_order(applied, target, simulate) or result
-        if result.outcome.stops or result.waits_outside or result.harmed:
+        if result.outcome.stops or result.waits_outside or harmed_in(result.effects):
             yield RolloutProblem(target, result)
 
 

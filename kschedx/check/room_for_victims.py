@@ -12,7 +12,9 @@ from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm_rows import NO_LASTING_LOSS
 from kschedx.scenarios.more_room import Ending, MoreRoom
 from kschedx.scenarios.pending_pod import evidence_of
-from kschedx.simulate.end_state import pods_under, read_outcome
+from kschedx.simulate.effect import harmed_in
+from kschedx.simulate.effect_reader import pods_under
+from kschedx.simulate.end_state import read_outcome
 from kschedx.simulate.outcome import Outcome
 
 
@@ -33,7 +35,7 @@ def room_for_victims(applied: Applied, target: CheckTarget) -> tuple[Fix, ...]:
         return read_outcome(simulate(edits).world, target.owner, applied.world.initial)
 
     def ending(edits: Edits) -> Ending:
-        world, losses = simulate(edits).world, outcome(edits).lasting_losses
+        world, losses = simulate(edits).world, harmed_in(outcome(edits).effects)
         lost = (live for each in losses for live in pods_under(each.owner, world.store))
         # Nothing replaces a pod without a controller, so the new pods need the room instead.
         pods = [live for live in lost if not live.node] or simulate(edits).pods(target)

@@ -98,6 +98,7 @@ def _advise(fix: Fix, words: Wording) -> Fix:
         restart = Restart(dip=restart.dip if any(e.changes_strategy for e in fix.edits) else None)
     dip = Dip.of(fix.outcome, words) if fix.outcome else restart.dip
     fix = replace(fix, dips=fix.dips or tuple(filter(None, [dip])))
+    fix = replace(fix, drawbacks=tuple(text for e in fix.edits for text in e.drawbacks(words.pod)))
     places = _places(fix, words)
     diffs = diffs_by_owner(places, words)
     fix = replace(

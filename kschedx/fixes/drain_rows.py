@@ -1,18 +1,14 @@
-"""The rows on the result and the harm of a drain or a node upgrade, with or without a fix."""
+"""The rows on the result of a fix for a drain or a node upgrade, and on the harm that it adds."""
 
 from collections.abc import Iterator, Sequence
-from typing import Final
 
-from kschedx.base.record import Record, cached_property
 from kschedx.base.words import MAX_NAMES_LISTED, agree, join_names, noun_and_names
-from kschedx.cluster.references import ObjectName
 from kschedx.fixes.edits.edit import Wording
-from kschedx.fixes.harm_rows import eviction_rows, workload_in_words, workloads_in_words
-from kschedx.fixes.prices import drop_in_words
+from kschedx.fixes.harm_rows import eviction_rows, workloads_in_words
+from kschedx.rows.effects import dip_clause, ends_with
 from kschedx.rows.row import Label, Row, simulated
-from kschedx.simulate.outcome import BARE_POD, DrainEndState, Outcome
-
-_MAX_NAMED_DIPS: Final = 2
+from kschedx.simulate.effect import Effect, worse_than
+from kschedx.simulate.outcome import DrainEndState, Outcome
 
 
 def drain_rows(outcome: Outcome, end_state: DrainEndState, words: Wording) -> Iterator[Row]:
@@ -25,154 +21,75 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, words: Wording) -> It
         yield simulated(f"the {'drain' if anyway.cordoned else 'upgrade'} completes")
     if others := outcome.others_placed:
         yield Row(Label.RESULT, f"also schedules {words.pods(others)}", is_replayed=True)
-    harm = DrainHarm(end_state, words, anyway)
-    yield from (*harm.serious(), *harm.remaining(), *harm.usual(), *harm.doubts())
+    added = worse_than(end_state.effects, anyway.effects)
+    yield from lost_claim_rows(end_state, anyway)
+    yield from loss_rows(added, words)
+    if same := [e for e in end_state.effects if e.is_harmed and e.unplaced and e not in added]:
+        yield _harm(f"evicted pods of {_names(same, words)} still stay Pending")
+    # Any drain lowers Ready pods for a moment. It is a fix's price only for one that a budget kept.
+    kept = {each.owner for each in anyway.effects if not each.dips}
+    if dip := dip_clause([each for each in added if each.owner in kept]):
+        yield _harm(dip)
+    yield from lost_data_rows(end_state, words, anyway)
+    yield from doubt_rows(added)
     breaks_more = set(outcome.broken_budgets) - set(baseline.broken_budgets)
     if breaks_more or set(outcome.victims) - set(baseline.victims):
-        yield from eviction_rows(outcome, words)
+        yield from eviction_rows(outcome, words, with_fates=False)
     if outcome.assumptions:
         yield Row(Label.UNSURE, f"assumes that {join_names(outcome.assumptions)}")
 
 
-class DrainHarm(Record, dict=True):
-    """What a drain does to workloads and data, beyond what happens `anyway`."""
+def loss_rows(effects: Sequence[Effect], words: Wording, prefix: str = "") -> Iterator[Row]:
+    """Yield a row for each kind of serious loss, the worst first."""
+    short = [each for each in effects if each.is_short and each.is_serious]
+    if len(short) <= MAX_NAMES_LISTED:
+        yield from (_harm(f"{prefix}{ends_with(each)}") for each in short)
+    else:
+        known = [each for each in short if not each.not_checked]
+        down, fewer = ([e for e in known if e.ends_down == is_down] for is_down in (True, False))
+        yield from _listed(down, words, prefix, "ends", "end", "with no Ready pod")
+        yield from _listed(fewer, words, prefix, "ends", "end", "with fewer Ready pods")
+        unknown = [each for each in short if each.not_checked]
+        yield from _listed(unknown, words, prefix, "may end", "may end", "with fewer Ready pods")
+    down = [each for each in effects if each.goes_down and each.is_serious and not each.ends_down]
+    yield from _listed(down, words, prefix, "is", "are", "down for a moment")
 
-    end_state: DrainEndState
-    words: Wording
-    anyway: DrainEndState | None = None
-    despite_fix: bool = False
-    """Whether `end` includes nodes that the drain reaches only once it is unblocked."""
 
-    def serious(self) -> Iterator[Row]:
-        """Yield the lost volumes, the lasting losses of pods and the downtime, the worst first."""
-        known = self.anyway.lost_claims if self.anyway else ()
-        if claims := [key for key in self.end_state.lost_claims if key not in known]:
-            nodes = agree(len(claims), "its node", "the old nodes")
-            yield _harm(f"the data of {noun_and_names('claim', claims)} is lost with {nodes}")
-        yield from map(_harm, (*self._losses(), *self._unknown_losses()))
-        if down := [each for each in self._dips if not each.lowest_ready]:
-            text = self._listed(down, "is down for a moment", "are down for a moment")
-            yield _harm(f"{self._prefix}{text}")
-        if waiting := list(filter(self._hides_pending_pod, self.end_state.workloads)):
-            yield _harm(f"an evicted pod of {self._names(waiting)} stays Pending{self._meanwhile}")
+def lost_claim_rows(end_state: DrainEndState, anyway: DrainEndState | None = None) -> Iterator[Row]:
+    """Yield the claims whose data goes with the replaced nodes, apart from those lost `anyway`."""
+    known = anyway.lost_claims if anyway else ()
+    if claims := [key for key in end_state.lost_claims if key not in known]:
+        nodes = agree(len(claims), "its node", "the old nodes")
+        yield _harm(f"the data of {noun_and_names('claim', claims)} is lost with {nodes}")
 
-    def remaining(self) -> Iterator[Row]:
-        """Yield a reminder of the evicted pods that stay Pending with and without the fix."""
-        waiting = (
-            each for each in self.end_state.workloads if each.pending and not each.not_checked
-        )
-        losing = (each for each in waiting if each.ready_after < each.ready_before)
-        if same := [each for each in losing if each not in self._losing]:
-            yield _harm(f"evicted pods of {self._names(same)} still stay Pending")
 
-    def usual(self) -> Iterator[Row]:
-        """Yield the harm that any drain may do: fewer Ready pods, and lost emptyDir data."""
-        dips = [each for each in self._dips if each.lowest_ready]
-        prefix = self._prefix if dips == self._dips else ""  # else the row on downtime has it
-        if len(dips) <= _MAX_NAMED_DIPS:
-            for each in dips:
-                drop = drop_in_words(each.ready_before, each.lowest_ready)
-                yield _harm(f"{prefix}{self._names([each])} {drop} for a moment")
-        else:
-            worst = min(dips, key=lambda each: each.lowest_ready / each.ready_before)
-            count = f"from {worst.ready_before} to {worst.lowest_ready}"
-            fewer = f"{len(dips)} workloads have fewer Ready pods for a moment"
-            yield _harm(f"{prefix}{fewer}, at worst {self._names([worst])} ({count})")
-        known = self.anyway.lost_data if self.anyway else ()
-        if pods := [key for key in self.end_state.lost_data if key not in known]:
-            yield _harm(f"the emptyDir data of {self.words.pods(pods)} is lost")
+def lost_data_rows(
+    end_state: DrainEndState, words: Wording, anyway: DrainEndState | None = None
+) -> Iterator[Row]:
+    """Yield the pods whose emptyDir data is lost, apart from those that lose it `anyway`."""
+    known = anyway.lost_data if anyway else ()
+    if pods := [key for key in end_state.lost_data if key not in known]:
+        yield _harm(f"the emptyDir data of {words.pods(pods)} is lost")
 
-    def doubts(self) -> Iterator[Row]:
-        """Yield why it is not known whether evicted pods come back."""
-        for each in [each for each in self._losing if each.not_checked][:1]:
-            yield Row(Label.UNSURE, each.not_checked)
 
-    @cached_property
-    def _without(self) -> dict[ObjectName, Outcome]:
-        """The workloads that suffer anyway. Others may have had fewer Ready pods to begin with."""
-        known = self.anyway.workloads if self.anyway else ()
-        return {o.workload: o for o in known if o.lowest_ready < o.ready_before or o.pending}
+def doubt_rows(effects: Sequence[Effect]) -> Iterator[Row]:
+    """Yield why it is not known whether evicted pods come back."""
+    for each in [each for each in effects if each.not_checked and each.is_short][:1]:
+        yield Row(Label.UNSURE, each.not_checked)
 
-    @cached_property
-    def _losing(self) -> list[Outcome]:
-        """The workloads that end with fewer Ready pods."""
 
-        def loses(each: Outcome) -> bool:
-            other = self._without.get(each.workload)
-            most = other.ready_after if other else each.ready_before
-            return each.ready_after < min(each.ready_before, most)
+def _listed(effects: Sequence[Effect], words: Wording, prefix: str, *clause: str) -> Iterator[Row]:
+    """Yield a row on these workloads. `clause` has the verb for one, for several, and the rest."""
+    of_one, of_several, rest = clause
+    if len(effects) == 1:
+        yield _harm(f"{prefix}{_names(effects, words)} {of_one} {rest}")
+    elif effects:
+        count = f"{len(effects)} workloads {of_several} {rest}"
+        yield _harm(f"{prefix}{count}: {_names(effects, words)}")
 
-        return list(filter(loses, self.end_state.workloads))
 
-    @cached_property
-    def _dips(self) -> list[Outcome]:
-        """The workloads that have fewer Ready pods for a while than before and after."""
-
-        def dips(each: Outcome) -> bool:
-            other = self._without.get(each.workload)
-            if other and each.ready_after and not other.ready_after:
-                other = None  # the fix only shortens its downtime
-            most = other.lowest_ready if other else each.ready_before
-            return each.lowest_ready < min(each.ready_before, each.ready_after, most)
-
-        return list(filter(dips, self.end_state.workloads))
-
-    @property
-    def _prefix(self) -> str:
-        return "even with a fix, " if self.despite_fix else ""
-
-    def _hides_pending_pod(self, each: Outcome) -> bool:
-        """Return whether a pod that was Pending gets a node, and an evicted one waits instead."""
-        other = self._without.get(each.workload)
-        is_known = other is not None and bool(other.pending)
-        return bool(each.pending) and each.ready_after >= each.ready_before and not is_known
-
-    def _losses(self) -> Iterator[str]:
-        losing = [each for each in self._losing if not each.not_checked]
-        owned = [each for each in losing if each.workload.kind != BARE_POD]
-        if len(owned) <= MAX_NAMES_LISTED:
-            yield from map(self._loss, sorted(owned, key=lambda each: each.ready_after > 0))
-        else:
-            if down := [each for each in owned if not each.ready_after]:
-                yield self._listed(down, "ends with no Ready pod", "end with no Ready pod")
-            if fewer := [each for each in owned if each.ready_after]:
-                yield self._listed(fewer, "ends with fewer Ready pods", "end with fewer Ready pods")
-        if bare := [each for each in losing if each.workload.kind == BARE_POD]:
-            fate = agree(len(bare), "has no controller and does", "have no controller and do")
-            yield f"{agree(len(bare), '', 'pods ')}{self._names(bare)} {fate} not come back"
-
-    def _loss(self, each: Outcome) -> str:
-        if each.pending and self.end_state.cordoned:
-            return f"{self._has(each, each.ready_after)}{self._meanwhile}"
-        return self._has(each, each.ready_after, verb="ends with")
-
-    @property
-    def _meanwhile(self) -> str:
-        """Words such as " while w1 is cordoned"; empty if no node stays cordoned."""
-        if not (cordoned := self.end_state.cordoned):
-            return ""
-        return f" while {agree(len(cordoned), f'{cordoned[0]} is', 'the nodes are')} cordoned"
-
-    def _unknown_losses(self) -> Iterator[str]:
-        unknown = [each for each in self._losing if each.not_checked]
-        if len(unknown) > MAX_NAMES_LISTED:
-            yield self._listed(unknown, "", "may end with fewer Ready pods")
-        else:
-            yield from (self._has(each, each.ready_after, "may end with") for each in unknown)
-
-    def _has(self, each: Outcome, ready: int, verb: str = "has") -> str:
-        pods = f"{ready} of {each.ready_before} pods Ready" if ready else "no Ready pod"
-        if each.workload.kind == BARE_POD:
-            return f"{self._names([each])} may not come back"
-        return f"{workload_in_words(each.workload, self.words)} {verb} {pods}"
-
-    def _names(self, outcomes: Sequence[Outcome]) -> str:
-        return workloads_in_words([each.workload for each in outcomes], self.words)
-
-    def _listed(self, outcomes: Sequence[Outcome], of_one: str, of_several: str) -> str:
-        if len(outcomes) == 1:
-            return f"{self._names(outcomes)} {of_one}"
-        return f"{len(outcomes)} workloads {of_several}: {self._names(outcomes)}"
+def _names(effects: Sequence[Effect], words: Wording) -> str:
+    return workloads_in_words([each.workload for each in effects], words)
 
 
 def _harm(text: str) -> Row:

@@ -26,6 +26,7 @@ from kschedx.fixes.edits.manual import LOSES_DATA, NO_COMMAND, NO_FIX, ManualSte
 from kschedx.fixes.prices import Dip
 from kschedx.fixes.run_rows import command_rows, commands, script
 from kschedx.rows.row import Label, Row, in_label_order
+from kschedx.simulate.effect import Effect
 from kschedx.simulate.outcome import Outcome
 from kschedx.snapshot.unknown_fields import has_placeholder
 
@@ -85,6 +86,8 @@ class Fix(Record):
     """Whether the pod needs this fix as well as the one before it."""
     dips: tuple[Dip, ...] = ()
     """The temporary drops in the number of Ready pods that the fix causes, by workload."""
+    drawbacks: Hidden[tuple[str, ...]] = ()
+    """What its edits give up, which no simulation shows."""
     diffs: tuple[Diff, ...] = ()
     """The changes of manifests, one for each object."""
     description: Hidden[Description] = Description()
@@ -138,6 +141,17 @@ class Fix(Record):
         if self.outcome is None or self.outcome.queue is not None:
             return self.dry_run_victims
         return self.outcome.victims if self.replayed else ()
+
+    @published
+    def effects(self) -> tuple[Effect, ...]:
+        """What happens to the Ready pods of each workload that the fix touches, the worst first."""
+        return self.outcome.effects if self.outcome else ()
+
+    @property
+    def has_price(self) -> bool:
+        """Whether it stops pods of others, lowers its own Ready pods, or gives something up."""
+        others = self.evicts or any(each.is_bystander for each in self.effects)
+        return bool(others or self.dips or self.drawbacks)
 
     def with_harm(self, harm: str) -> Self:
         """Return the fix with this reason not to make it, unless that is empty."""

@@ -53,7 +53,8 @@ from kschedx.fixes.edits.resources import LowerAmount, LowerOverhead, LowerPodRe
 from kschedx.fixes.edits.workloads import ReduceReplicas, ScaleDown
 from kschedx.fixes.new_nodes import can_set_label, needs_devices
 from kschedx.fixes.prices import group_clause
-from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome
+from kschedx.simulate.effect import BARE_POD
+from kschedx.simulate.outcome import Evictions, Outcome
 
 if TYPE_CHECKING:
     from kschedx.cluster.readiness import WorkloadReadiness

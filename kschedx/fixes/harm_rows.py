@@ -21,7 +21,8 @@ from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.movable import work_seconds
 from kschedx.fixes.prices import group_clause
 from kschedx.rows.row import Label, Row
-from kschedx.simulate.outcome import BARE_POD, Harm, LastingLoss, Loss, Outcome
+from kschedx.simulate.effect import BARE_POD
+from kschedx.simulate.outcome import Harm, Loss, Outcome
 from kschedx.snapshot.unknown_fields import PRIORITY
 
 NO_LASTING_LOSS: Final = Row(Label.RESULT, "the evicted pods get a node again", is_replayed=True)
@@ -29,10 +30,33 @@ _MAX_WORKLOADS: Final = 8
 """Maximum number of workloads that a row on evictions names."""
 
 
-def eviction_rows(outcome: Outcome, words: Wording, label: Label = Label.HARM) -> Iterator[Row]:
+def eviction_rows(
+    outcome: Outcome, words: Wording, label: Label = Label.HARM, *, with_fates: bool = True
+) -> Iterator[Row]:
     """Yield who is preempted, who does not come back, and which budgets that breaks."""
-    for text in (*_victims(outcome, words), *_budgets(outcome, words)):
+    victims = _victims(outcome, words) if with_fates else _only_victims(outcome, words)
+    for text in (*victims, *_budgets(outcome, words)):
         yield Row(label, text, is_replayed=True)
+    yield from _doubts(outcome, words)
+
+
+def rows_beside_table(outcome: Outcome, words: Wording) -> Iterator[Row]:
+    """Yield what a table of effects does not say about the preemptions."""
+    harm = _of_others(outcome.named_harm, outcome)
+    group = group_clause(outcome.victims, words.cluster.snapshot, words.namespace)
+    for text in filter(None, (*_new_node_waits(harm, outcome), *_lost_work(harm, words), group)):
+        yield Row(Label.PREEMPTION, text, is_replayed=True)
+    for text in _budgets(outcome, words):
+        yield Row(Label.PREEMPTION, text, is_detail=True, is_replayed=True)
+    yield from _doubts(outcome, words)
+
+
+def _only_victims(outcome: Outcome, words: Wording) -> Iterator[str]:
+    if outcome.victims:
+        yield all_victims(outcome, words)
+
+
+def _doubts(outcome: Outcome, words: Wording) -> Iterator[Row]:
     if outcome.victims and not words.cluster.snapshot.read(PodDisruptionBudget):
         yield Row(Label.UNSURE, "disruption budgets were not read")
     if not all(each.is_known for each in outcome.named_returns.losses):
@@ -52,19 +76,6 @@ def priority_rows(outcome: Outcome, words: Wording) -> Iterator[Row]:
 def all_victims(outcome: Outcome, words: Wording) -> str:
     """Return who is preempted in one phrase, such as "evicts 5 pods of a, b and c"."""
     return f"evicts {victims_in_words(outcome.named_harm, words, varies=outcome.has_range)}"
-
-
-def losses_in_words(losses: Sequence[LastingLoss], words: Wording) -> str:
-    """Return a clause such as "Deployment web ends with no Ready pod". It names few workloads."""
-    first, *others = losses
-    names = few_names([workload_in_words(each.workload, words) for each in losses])
-    if others:
-        all_down = all(each.is_outage for each in losses)
-        return f"{names} end with {'no Ready pod' if all_down else 'fewer Ready pods'}"
-    if first.workload.kind == BARE_POD:
-        return f"{names} is gone for good"
-    left = "no Ready pod" if first.is_outage else f"{first.after} of {first.before} pods Ready"
-    return f"{names} ends with {left}"
 
 
 def victims_in_words(harm: Harm, words: Wording, *, varies: bool = False) -> str:

@@ -19,7 +19,8 @@ from kschedx.fixes.edits.rollback import UndoRollout
 from kschedx.fixes.fix import Fix, pods_to_recreate
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
-from kschedx.simulate.end_state import pods_under, with_moves
+from kschedx.simulate.effect_reader import pods_under
+from kschedx.simulate.end_state import with_moves
 from kschedx.simulate.experiment import Experiment, Wanted, after_waiting, is_too_varied
 from kschedx.simulate.outcome import Outcome
 from kschedx.simulate.world import World

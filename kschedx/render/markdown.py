@@ -7,6 +7,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.reports.cards.card import WhatToDo
 from kschedx.reports.cards.check import problem_card
 from kschedx.reports.check import CheckReport, Problem
+from kschedx.rows.effects import HEADINGS, EffectTable
 from kschedx.rows.row import Label, Row
 
 _SPECIAL: Final = lazy_compile(r"([\\`*_{}\[\]#!|~])")
@@ -53,6 +54,7 @@ def _card(problem: Problem, *, is_open: bool) -> Iterator[str]:
     yield f"<details{' open' if is_open else ''}><summary>{title}</summary>"
     yield from _places(problem)
     yield "\n".join(_rows(row for row in card.rows if not row.is_detail))
+    yield from _table(card.table)
     yield _text(card.outlook)
     yield from _what_to_do(card.what_to_do) if card.what_to_do else ()
     if details := "\n".join(_rows(row for row in card.rows if row.is_detail)):
@@ -76,6 +78,15 @@ def _places(problem: Problem) -> Iterator[str]:
         template = f", rendered from {_code(field.template)}" if field.template else ""
         yield f"{_code(problem.position)}{template}"
         yield "\n".join(_code_block([f"{field.before.lstrip()}{field.text}{field.after}"], "yaml"))
+
+
+def _table(table: EffectTable) -> Iterator[str]:
+    if not table.is_detail:
+        shown = ((*line.cells, line.note) for line in table.lines if not line.is_detail)
+        head = [text.capitalize() for text in (*HEADINGS, "why")]
+        lines = [f"| {' | '.join(map(_text, cells))} |" for cells in (head, *shown)]
+        yield "\n".join((lines[0], "|---" * len(head) + "|", *lines[1:]))
+        yield _text(table.rest)
 
 
 def _what_to_do(to_do: WhatToDo) -> Iterator[str]:

@@ -24,6 +24,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
 from kschedx.rows.row import Row
+from kschedx.simulate.effect import Effect, worst_of_each
 from kschedx.snapshot.files.field_path import ManifestField
 from kschedx.snapshot.snapshot import Source
 
@@ -74,6 +75,8 @@ class Problem(Record):
     fixes: tuple[Fix, ...]
     """The fixes for the first affected object that has any. They may help the others too."""
     objects: tuple[Affected, ...]
+    effects: tuple[Effect, ...] = ()
+    """What happens to the Ready pods of each workload that the changes of these objects touch."""
 
     @published
     def message(self) -> str:
@@ -137,7 +140,10 @@ class Problem(Record):
         )
         fixes = next((finding.fixes for finding in findings if finding.fixes), ())
         outlook = "" if others else first.outlook
-        return cls(first.rule, first.severity, headline, label, rows, outlook, fixes, objects)
+        effects = worst_of_each(each for finding in findings for each in finding.effects)
+        return cls(
+            first.rule, first.severity, headline, label, rows, outlook, fixes, objects, effects
+        )
 
 
 class Coverage(Record):
@@ -206,6 +212,11 @@ class CheckReport(Report, kw_only=True):
     notes: tuple[str, ...] = ()
     coverage: Coverage | None = None
     """How much of the repository was rendered; null for plain manifests."""
+
+    @published
+    def effects(self) -> tuple[Effect, ...]:
+        """The worst effect on each workload in any of the findings."""
+        return worst_of_each(each for finding in self.findings for each in finding.effects)
 
     @published
     def problems(self) -> tuple[Problem, ...]:

@@ -13,7 +13,7 @@ from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.explain.topic import Topic, TopicParagraph
 from kschedx.reports.verdict import Verdict
 from kschedx.rows.row import Label, Row
-from kschedx.simulate.outcome import LastingLoss
+from kschedx.simulate.effect import Effect, LastingLoss, lasting_losses
 
 _WARNING_LABELS: Final = (Label.THEN, Label.HARM, Label.UNSURE, Label.NOTE)
 _CUT_SHORT: Final = {
@@ -75,8 +75,8 @@ class SimulationReport(Report, kw_only=True):
     """The facts that decide the verdict, the harm, and the doubts."""
     outlook: str = ""
     """Sentences on the state in which it ends, such as "The 3 old pods keep serving."."""
-    harmed: tuple[LastingLoss, ...] = ()
-    """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
+    effects: tuple[Effect, ...] = ()
+    """What happens to the Ready pods of each workload that the change touches, the worst first."""
     outage: Hidden[str] = ""
     """A clause on those that lose all Ready pods, for a verdict that it does not complete."""
     searched: Hidden[bool] = False
@@ -87,6 +87,11 @@ class SimulationReport(Report, kw_only=True):
     @property
     def verdict(self) -> Verdict:
         raise NotImplementedError
+
+    @published
+    def harmed(self) -> tuple[LastingLoss, ...]:
+        """The other workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
+        return lasting_losses(self.effects)
 
     @property
     def is_unsafe(self) -> bool:

@@ -12,6 +12,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix, fix_by_number
 from kschedx.reports.report import Report, SimulationReport, warnings_in
 from kschedx.reports.verdict import WOULD_COMPLETE, Answer, Verdict
+from kschedx.rows.effects import loss_clause
 from kschedx.rows.row import Label, Row
 from kschedx.scenarios.rollout.report import (
     ArrivalSearch,
@@ -25,7 +26,7 @@ from kschedx.scenarios.rollout.report import (
     TimelineEntry,
 )
 from kschedx.simulate.controllers.facts import Basis, StrategyStep
-from kschedx.simulate.outcome import LastingLoss
+from kschedx.simulate.effect import Effect, LastingLoss, lasting_losses, worst_of_each
 
 CANNOT_SIMULATE: Final = "its kind of rollout is not simulated"
 _PREDICTIONS: Final = {
@@ -253,8 +254,13 @@ class RolloutSummary(Record):
     """The step that an Argo Rollout reaches, and the peak that it needs; null for other kinds."""
     rows: Hidden[tuple[Row, ...]] = ()
     """The harm and the doubts of this rollout, if the workloads change together."""
-    harmed: tuple[LastingLoss, ...] = ()
-    """The other workloads that lose Ready pods for good."""
+    effects: tuple[Effect, ...] = ()
+    """What happens to the Ready pods of each workload that this rollout touches."""
+
+    @published
+    def harmed(self) -> tuple[LastingLoss, ...]:
+        """The other workloads that lose Ready pods for good."""
+        return lasting_losses(self.effects)
 
     @property
     def is_plain(self) -> bool:
@@ -309,9 +315,14 @@ class RolloutList(Report, kw_only=True):
         return min(outcomes, key=list(RolloutOutcome).index, default=none)
 
     @published
+    def effects(self) -> tuple[Effect, ...]:
+        """The worst effect on each workload in any of the rollouts that were simulated."""
+        return worst_of_each(effect for each in self.rollouts for effect in each.effects)
+
+    @published
     def harmed(self) -> tuple[LastingLoss, ...]:
         """The workloads that lose Ready pods for good. `--fail-on harm` fails for them."""
-        return tuple(dict.fromkeys(loss for each in self.rollouts for loss in each.harmed))
+        return lasting_losses(self.effects)
 
     @property
     def verdict(self) -> Verdict:
@@ -331,11 +342,7 @@ class RolloutList(Report, kw_only=True):
             parts = [f"{counts[outcome]} {_PREDICTIONS[outcome]}" for outcome in outcomes]
             prediction = f"of {total} rollouts, {join_all(parts)}"
         if self.harmed and outcomes == [RolloutOutcome.COMPLETES]:
-            down = [each for each in self.harmed if each.is_outage]
-            losing = list(dict.fromkeys(str(each.workload) for each in down or self.harmed))
-            left = "no Ready pod" if down else "fewer Ready pods"
-            harm = f"{few_names(losing)} {agree(len(losing), 'ends', 'end')} with {left}"
-            return Verdict(Answer.NOT_SAFELY, prediction, harm)
+            return Verdict(Answer.NOT_SAFELY, prediction, loss_clause(self.effects))
         harmful = [str(each.workload) for each in self.rollouts if each.cause]
         if harmful and outcomes == [RolloutOutcome.COMPLETES]:
             return Verdict(Answer.YES, prediction, f"mind the side effects of {few_names(harmful)}")

@@ -52,7 +52,7 @@ class Verdict(Record):
         if self.has_reservation:
             return f"Yes, but {self.reason}. {as_sentence(self.prediction)}"
         if self.answer is Answer.NOT_SAFELY:
-            return f"{self.answer}: {self.reason}. {as_sentence(self.prediction)}"
+            return f"{self.answer}: {self.prediction}, but {self.reason}."
         first = f"{self.answer}: {', and '.join(filter(None, (self.outage, self.prediction)))}."
         # The diagnosis of a Pending pod may begin with the name of a node.
         sentence = as_sentence if self.answer is Answer.NOT_CHECKED else begin_sentence

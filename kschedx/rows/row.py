@@ -17,6 +17,7 @@ class Label(enum.StrEnum):
     FOUND = "Found"
     USED_BY = "Used by"
     NODES = "Nodes"
+    ROOM = "Room"
     QUOTA = "Quota"
     STRATEGY = "Strategy"
     AUTOSCALER = "Autoscaler"

@@ -11,7 +11,6 @@ from typing import Any, Final, cast
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.base.record import replace
 from kschedx.base.work import Allowance, SearchKind
-from kschedx.cluster.clock import Timing
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT
 from kschedx.cluster.ownership import Owner, pods_of
 from kschedx.cluster.pod_creation import CreationRefusal
@@ -46,6 +45,7 @@ from kschedx.scenarios.rollout.fixes import (
     leaner_strategies,
 )
 from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.simulate.change import Apply, Change, MarkNew, Settle
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.controller import MAX_PODS_PER_CONTROLLER
 from kschedx.simulate.controllers.kinds import why_not_simulated
@@ -55,7 +55,7 @@ from kschedx.simulate.experiment import Experiment
 from kschedx.simulate.outcome import Outcome, StopCode
 from kschedx.simulate.placing import work_to_place
 from kschedx.simulate.rollout import Rollout
-from kschedx.simulate.simulation import Simulation
+from kschedx.simulate.run import run
 from kschedx.simulate.world import World
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.kinds import BY_NAME
@@ -237,12 +237,9 @@ class RefusalProblem(FixProblem[_Trial]):
         return list(filter(None, [self._run(edits).refusal_of(Owner.of(item))]))
 
     def _apply_workload(self, item: Workload, snapshot: Snapshot) -> World:
-        simulation = Simulation(World(self._plane, snapshot, Timing()))
-        simulation.world.new_workloads.add(Owner.of(item))  # else a Job only replaces pods
-        simulation.start()
-        simulation.apply_workloads([item])
-        simulation.run()
-        return simulation.world
+        owner = Owner.of(item)
+        change = Change((Apply((item,)), Settle()), frozenset([owner]), setup=(MarkNew((owner,)),))
+        return run(self._plane, snapshot, change).world
 
     def _outcome(self, edits: Edits) -> Outcome | None:
         if self.rollout is not None:

@@ -1,16 +1,18 @@
 """Summary: the cause, the rows and the outlook of a simulated rollout or drain."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import agree, format_count, noun_and_names
+from kschedx.base.words import noun_and_names
 from kschedx.fixes.edits.edit import Wording
-from kschedx.fixes.harm_rows import losses_in_words, workload_in_words
+from kschedx.fixes.harm_rows import eviction_rows, rows_beside_table, workloads_in_words
+from kschedx.rows.effects import downtime_clause, has_table, loss_clause, unknown_loss_clause
 from kschedx.rows.row import Label, Row
 from kschedx.scenarios.pods import name_pods
-from kschedx.simulate.events import SimulationEvent
-from kschedx.simulate.outcome import LastingLoss, Outcome
+from kschedx.simulate.effect import Effect
+from kschedx.simulate.events import Disruption, SimulationEvent
+from kschedx.simulate.outcome import Outcome
 from kschedx.simulate.world import World
 
 
@@ -27,14 +29,6 @@ class Summary(Record):
     outage: str = ""
     """A clause on the other workloads that lose all Ready pods, if `cause` is about the stop."""
 
-    def with_outage(self, losses: Iterable[LastingLoss], words: Wording, *, is_sure: bool) -> Self:
-        """Name the workloads that end with no Ready pod, so that the verdict begins with them."""
-        down = [each.workload for each in losses if each.is_outage]
-        if not down:
-            return self
-        names = agree(len(down), workload_in_words(down[0], words), f"{len(down)} workloads")
-        return replace(self, outage=f"{names} {'would' if is_sure else 'may'} be down")
-
     def with_rows(self, *rows: Row) -> Self:
         return replace(self, rows=(*self.rows, *rows))
 
@@ -42,7 +36,9 @@ class Summary(Record):
         """Add harm that the reader does not expect. The first is the cause, if there is none."""
         if self.cause or not harm:
             return self.with_rows(*harm)
-        cause = f"{harm[0].text}, among other harm" if harm[1:] else harm[0].text
+        cause = harm[0].text
+        if not all(row.is_detail for row in harm[1:]):
+            cause += ", among other harm"
         return replace(self, cause=cause).with_rows(harm[0].as_detail(), *harm[1:])
 
 
@@ -90,21 +86,44 @@ def victims_of(events: Iterable[SimulationEvent]) -> tuple[str, ...]:
     return tuple(dict.fromkeys(key for e in events for key in e.facts.get("victims", ())))
 
 
-def new_victim_rows(
-    events: Iterable[SimulationEvent], world: World, namespace: str = ""
-) -> Iterator[Row]:
-    """Yield the evictions of pods that do not exist yet, which an Outcome does not count."""
-    stopped = (live for e in events if e.code == "preempts" for live in e.facts["stops"])
-    if pods := [live for live in stopped if not world.initial.has(live)]:
-        text = f"evicts {name_pods(pods, world, namespace)}, created in the meantime"
+def bystander_harm(effects: Sequence[Effect], *, others: bool = False) -> Iterator[Row]:
+    """Yield the serious effects in brief, the worst first, for a verdict. The table has all."""
+    losses = loss_clause(effects, others=others), unknown_loss_clause(effects)
+    for clause in filter(None, (*losses, downtime_clause(effects))):
+        yield Row(Label.HARM, clause, is_detail=True, is_replayed=True)
+
+
+def preemption_harm(effects: Sequence[Effect], outcome: Outcome, words: Wording) -> Iterator[Row]:
+    """Yield the preemptions in brief, for a verdict, if no lasting loss stands for them."""
+    preempted = [each for each in effects if Disruption.PREEMPTED in each.disruptions]
+    if not preempted or any(each.is_harmed for each in preempted):
+        return
+    if len(preempted) == 1 and outcome.victims and not _varies(preempted):
+        pods = words.pods(outcome.victims)
+    else:
+        pods = f"pods of {workloads_in_words([each.workload for each in preempted], words)}"
+    verb = "evicts" if outcome.victims else "may evict"
+    yield Row(Label.HARM, f"preemption {verb} {pods}", is_detail=True)
+
+
+def _varies(effects: Sequence[Effect]) -> bool:
+    return any(each.evicted.min < each.evicted.max for each in effects)
+
+
+def preemption_rows(effects: Sequence[Effect], outcome: Outcome, words: Wording) -> Iterator[Row]:
+    """Yield the preemptions of a rollout or a drain, as far as no table has them."""
+    preempted = [each for each in effects if Disruption.PREEMPTED in each.disruptions]
+    if has_table(effects):
+        yield from rows_beside_table(outcome, words)
+    elif _varies(preempted):
+        names = workloads_in_words([each.workload for each in preempted], words)
+        text = f"evicts pods that timing chooses among those of {names}"
         yield Row(Label.PREEMPTION, text, is_replayed=True)
+        yield from rows_beside_table(outcome, words)
+    else:
+        yield from eviction_rows(outcome, words, Label.PREEMPTION)
 
 
-def preemption_harm(outcome: Outcome, words: Wording) -> Row:
-    """Return the evictions in brief, for a verdict. The Preemption rows have them in full."""
-    if outages := [each for each in outcome.lasting_losses if each.is_outage]:
-        text = f"{losses_in_words(outages, words)}, because of preemption"
-        return Row(Label.HARM, text, is_detail=True)
-    victims = outcome.victims
-    pods = format_count(len(victims), "pod") if outcome.preempted[1:] else words.pods(victims)
-    return Row(Label.HARM, f"preemption evicts {pods}", is_detail=True)
+ONE_ORDER: Final = Row(
+    Label.UNSURE, "in another order of events, other pods may be evicted or wait"
+)

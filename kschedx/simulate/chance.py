@@ -17,7 +17,6 @@ from kschedx.base.work import spare_limit
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_view import PodView
-from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.end_state import by_workload
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.live_pod import LivePod
@@ -25,7 +24,6 @@ from kschedx.simulate.orders import Choices, seed_of
 from kschedx.simulate.other_pods import may_get
 from kschedx.simulate.outcome import Harm, Outcome
 from kschedx.simulate.world import World
-from kschedx.snapshot.snapshot import Snapshot
 
 MAX_NODES: Final = 50
 """The size of the largest cluster for which orders of events are sampled."""
@@ -58,13 +56,15 @@ class SampledTiming(Timing, kw_only=True):
         return Timing.stop(self, pod) * (1 - self.spread * self.choices.choose(_STEPS))
 
 
-def world_for(choices: Choices, plane: ControlPlane, snapshot: Snapshot) -> World:
-    """Return the start of a simulation, with what its order of events leaves to chance."""
-    timing = _sample_timing(choices) if choices.by_chance else Timing()
-    world = World(plane, snapshot, timing, choices=choices)
-    if choices.by_chance and not world.server.since(38):  # from then on, the uids decide
-        _shuffle_equal_pods(world)
-    return world
+def order_by_chance(number: int) -> Choices:
+    """Return the sample with this number, which is the same in every run."""
+    lags = _LAGS_ONCE_IN[number % len(_LAGS_ONCE_IN)]
+    return Choices(sample=seed_of(number), by_chance=True, lags_once_in=lags)
+
+
+def timing_for(choices: Choices, given: Timing) -> Timing:
+    """Return the times of one order of events. Those that the user has set are not sampled."""
+    return _sample_timing(choices) if choices.by_chance and given == Timing() else given
 
 
 def _sample_timing(choices: Choices) -> Timing:
@@ -75,8 +75,10 @@ def _sample_timing(choices: Choices) -> Timing:
     return SampledTiming(stop, gone, start, choices=choices, spread=spread)
 
 
-def _shuffle_equal_pods(world: World) -> None:
-    """Shuffle the pods of each node that have the same priority and start time."""
+def shuffle_equal_pods(world: World) -> None:
+    """In a sample, shuffle the pods of each node that have the same priority and start time."""
+    if not world.choices.by_chance or world.server.since(38):  # from then on, the uids decide
+        return
     for node in list(world.cluster.nodes.values()):
         equals: dict[tuple[int, str], list[LivePod]] = defaultdict(list)
         for view in node.pods:
@@ -115,8 +117,7 @@ class VictimSearch:
         return self._is_large or self._samples == _MAX_SAMPLES or self._is_enough()
 
     def next_order(self) -> Choices:
-        lags = _LAGS_ONCE_IN[self._samples % len(_LAGS_ONCE_IN)]
-        return Choices(sample=seed_of(self._samples), by_chance=True, lags_once_in=lags)
+        return order_by_chance(self._samples)
 
     def add(self, outcome: Outcome, world: World) -> None:
         self._samples += 1

@@ -6,28 +6,23 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from kschedx.api.core import ConfigMap
 from kschedx.api.karpenter import NodePool
 from kschedx.api.node import Node
-from kschedx.api.pod import Pod
-from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.workloads.workload import Workload
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.cluster.names import workload_kind_and_name
 from kschedx.cluster.node_view import NodeView
-from kschedx.cluster.ownership import Owner, workload_kind
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pools import pool_label
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.views import ClusterView
 from kschedx.engine.causes.simulation import Unknown
-from kschedx.engine.scheduler import Scheduler
 from kschedx.simulate.autoscaler import autoscaler_of_node
 from kschedx.simulate.controllers.controller import Controller
 from kschedx.simulate.controllers.kinds import controller_of
-from kschedx.simulate.events import SimulationEvent
+from kschedx.simulate.effect import BARE_POD, Effect, Range, worst_first
+from kschedx.simulate.effect_reader import EffectReader, name_of, owner_in, pods_under, ready_counts
+from kschedx.simulate.events import Disruption, SimulationEvent
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.other_pods import Anyway
-from kschedx.simulate.outcome import BARE_POD, Evictions, Outcome, PoolGrowth, Stop, StopCode
-from kschedx.simulate.placing import any_node
+from kschedx.simulate.outcome import Evictions, Outcome, PoolGrowth, Stop, StopCode
 from kschedx.simulate.scheduling import why_pending
 from kschedx.simulate.store import ObjectStore
 from kschedx.simulate.world import World
@@ -38,20 +33,14 @@ def read_outcome(world: World, owner: Owner, before: InitialState | None = None)
     return EndState(world, owner, before or world.initial).outcome()
 
 
-def pods_under(owner: Owner, store: ObjectStore) -> list[LivePod]:
-    """Return the active pods of a workload, which may be a pod without a controller."""
-    bare = store.pods.get(f"{owner.namespace}/{owner.name}") if owner.kind == BARE_POD else None
-    return [live for live in ([bare] if bare else store.pods_of_workload(owner)) if live.active]
-
-
 class EndState(Record, dict=True):
     """One workload in a simulation that has ended."""
 
     world: World
     owner: Owner
     before: InitialState
-    anyway: Anyway | None = None
-    """What happens even without a rollout or a drain. All other preemptions are then its doing."""
+    whole: EffectReader | None = None
+    """The reader of a whole rollout or drain, to which all but its `anyway` is charged."""
     events: Sequence[SimulationEvent] | None = None
     """The events to read, if not all. A drain gives each of its many workloads its own."""
 
@@ -60,7 +49,7 @@ class EndState(Record, dict=True):
         with_node = [live for live in first if live.node]
         most = max(self._wanted, self._wanted_before)
         waiting = min(max(len(first), self._wanted) - len(with_node), most)
-        lowest, after = self._ready_counts()
+        ready_before, lowest, after = self._ready_counts()
         # A surge pod that the fix's rollout adds is none of those that waited.
         needed = max(min(len(first), len(self._pods)), self._wanted)
         lacking = max(0, needed - sum(bool(live.node) for live in self._pods))
@@ -70,7 +59,7 @@ class EndState(Record, dict=True):
             ObjectName(*self.owner),
             self._wanted,
             ready=sum(live.ready for live in self._new),
-            ready_before=len(self._ready_in(self.before)),
+            ready_before=ready_before,
             lowest_ready=lowest,
             waiting=waiting,
             placed=max(0, waiting - lacking, min(waiting, self._count_bound(first))),
@@ -86,7 +75,18 @@ class EndState(Record, dict=True):
             assumptions=tuple(self._controller.update_assumptions()) if self._controller else (),
             not_checked=self._why_not_checked(),
             nodes=tuple(dict.fromkeys(e.node for e in self._own_events if e.code == "bound")),
+            effects=self._effects(),
         )
+
+    @cached_property
+    def _reader(self) -> EffectReader:
+        return self.whole or EffectReader(self.world, self.before, {self.owner})
+
+    def _effects(self) -> tuple[Effect, ...]:
+        if self.whole is not None:
+            return self.whole.effects if self.events is None else ()
+        owners = {self.owner, *by_workload(self._victims, self.before)}
+        return worst_first(map(self._reader.effect, sorted(owners)))
 
     # The workload
 
@@ -126,7 +126,7 @@ class EndState(Record, dict=True):
         return self._controller.updated_pods(pods) if self._controller else pods
 
     def _owns(self, event: SimulationEvent) -> bool:
-        return (event.workload or Owner(BARE_POD, *event.pod.key.split("/", 1))) == self.owner
+        return owner_in(event) == self.owner
 
     @cached_property
     def _own_events(self) -> list[SimulationEvent]:
@@ -144,26 +144,10 @@ class EndState(Record, dict=True):
     def _events(self) -> Sequence[SimulationEvent]:
         return self.world.events if self.events is None else self.events
 
-    def _ready_in(self, state: InitialState) -> set[tuple[str, str]]:
-        pods = (live for live in self._pods_in(state.store) if live.ready)
-        return {
-            (live.key, live.uid) for live in pods if not (self.anyway and self.anyway.has(live))
-        }
-
-    def _ready_counts(self) -> tuple[int, int]:
-        """Return the number of Ready pods at its lowest, and in the end."""
-        ready = self._ready_in(self.world.initial)
-        # A DaemonSet's pod on a node that a fix adds was not Ready all along.
-        lowest = min(len(ready), len(self._ready_in(self.before)))
-        for event in self._own_events:
-            if event.code == "ready":
-                ready.add((event.pod.key, event.pod.uid))
-            elif event.code in ("deleted", "gone", "refused") or (
-                event.code == "updated-in-place" and not event.pod.ready
-            ):
-                ready.discard((event.pod.key, event.pod.uid))
-                lowest = min(lowest, len(ready))
-        return lowest, len(ready)
+    def _ready_counts(self) -> tuple[int, int, int]:
+        """Return the number of Ready pods before, at its lowest, and in the end."""
+        effect = self._reader.effect(self.owner)
+        return effect.before, effect.lowest.min, effect.after.min
 
     def _stop(self) -> Stop | None:
         world, pods = self.world, self._pods
@@ -214,7 +198,7 @@ class EndState(Record, dict=True):
         found, losers = list[SimulationEvent](), set[Owner | None]()
         for event in self._events:
             follows = event.pod.owner in losers and not self.world.initial.has(event.pod)
-            is_caused = self.anyway is not None and not self.anyway.has(event.pod)
+            is_caused = self.whole is not None and not self.whole.anyway.has(event.pod)
             if event.code == "preempts" and (
                 self._owns(event) or follows or is_caused or self._is_changed(event.node)
             ):
@@ -244,22 +228,13 @@ class EndState(Record, dict=True):
         stopped = (live for event in self._preemptions for live in event.facts["stops"])
         keys = dict.fromkeys(live.key for live in stopped if self.before.has(live))
         pods = filter(None, map(self.before.store.pods.get, keys))
-        may_run = self.anyway is not None  # a rollout or a drain takes a while
-        return [live for live in pods if live.active and (live.node or may_run or not live.owner)]
+        return [live for live in pods if live.active and (live.node or not live.owner)]
 
     def _evictions(self) -> Iterator[Evictions]:
-        world, cluster = self.world, self.world.cluster
         for owner, lost in by_workload(self._victims, self.before).items():
-            lacks = max(0, lost.of - _count_with_node(owner, world.store))
-            keys = (live.key for live in pods_under(owner, world.store))
-            is_known = world.not_checked.keys().isdisjoint(keys)
-            if owner.kind != BARE_POD and not world.simulates(owner):
-                # Its controller was not read, but the replacements are copies of the pods.
-                pods = (self.before.store.pods[key].pod for key in lost.pods)
-                lacks, cluster = _place_replacements(pods, cluster, world.scheduler)
-                is_known = workload_kind(owner.kind).recreates_deleted_pods
-                is_known = is_known and not (lacks and world.autoscaling)
-            returning = max(0, len(lost.pods) - lacks) if is_known else None
+            effect = self._reader.effect(owner)
+            lacks = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced
+            returning = None if effect.not_checked else max(0, len(lost.pods) - lacks)
             yield replace(lost, returning=returning, awaited_autoscaler=self._awaited_by(owner))
 
     def _awaited_by(self, owner: Owner) -> str:
@@ -275,24 +250,9 @@ class EndState(Record, dict=True):
         return tuple(sorted(groups[owner].workload for owner in groups.keys() - taken.keys()))
 
     def _broken_budgets(self) -> tuple[str, ...]:
-        """Return the budgets that lack too many pods at some time.
-
-        Each preemption on its own may be within a budget, whose status follows only later.
-        """
         broken = {key for event in self._preemptions for key in event.facts["budgets"]}
-        victims = {(live.key, live.uid) for e in self._preemptions for live in e.facts["stops"]}
-        budgets, down = self.world.initial.snapshot.all(PodDisruptionBudget), Counter[str]()
-        for event in self._events if victims and budgets else ():
-            if event.code == "deleted" and event.pod.ready:
-                for key in self.world.initial.budgets.of(event.pod.pod):
-                    down[key] += 1
-                    if (event.pod.key, event.pod.uid) in victims and down[key] > _spare(
-                        budgets[key]
-                    ):
-                        broken.add(key)
-            elif event.code == "ready":
-                down.subtract(self.world.initial.budgets.of(event.pod.pod))
-        return tuple(sorted(broken))
+        victims = (live for event in self._preemptions for live in event.facts["stops"])
+        return tuple(sorted(broken | self._reader.budgets_broken_by(victims)))
 
     @cached_property
     def _new_nodes(self) -> dict[str, Node]:
@@ -341,6 +301,12 @@ class GroupEndState(EndState, kw_only=True):
     def _owns(self, event: SimulationEvent) -> bool:
         return event.pod.key in self.keys
 
+    def _ready_counts(self) -> tuple[int, int, int]:
+        ready_in = self._reader.ready_in
+        before = len(ready_in(self._pods_in(self.before.store)))
+        ready = ready_in(self._pods_in(self.world.initial.store))
+        return before, *ready_counts(ready, before, self._own_events)
+
     @cached_property
     def _controller(self) -> None:
         return None
@@ -352,28 +318,8 @@ class GroupEndState(EndState, kw_only=True):
         return len(self.keys.intersection(evicted).union(live.key for live in self._pods))
 
 
-def _spare(budget: PodDisruptionBudget) -> int:
-    """Return how many more Ready pods a budget has than it wants, which may be negative."""
-    status = budget.status
-    return status.disruptions_allowed or min(0, status.current_healthy - status.desired_healthy)
-
-
 def _differ(one: NodeView, other: NodeView) -> bool:
     return one.node != other.node or len(one.pods) != len(other.pods)
-
-
-def _place_replacements(
-    pods: Iterable[Pod], cluster: ClusterView, scheduler: Scheduler
-) -> tuple[int, ClusterView]:
-    """Return how many of the pods' replacements get no node, and the cluster with the others."""
-    lacks = 0
-    for pod in pods:
-        view, cluster = cluster.with_replacement(pod)
-        if node := any_node(view, cluster, scheduler):
-            cluster = scheduler.bind(view, cluster, node)
-        else:
-            lacks += 1
-    return lacks, cluster
 
 
 def _count_with_node(owner: Owner, store: ObjectStore) -> int:
@@ -388,10 +334,8 @@ def by_workload(pods: Iterable[LivePod], before: InitialState) -> dict[Owner, Ev
         groups.setdefault(owner, []).append(live)
     found = {}
     for owner, lost in groups.items():
-        # This is the Deployment even if only its ReplicaSet was read.
-        kind, name = workload_kind_and_name(lost[0].pod, before.snapshot)
         found[owner] = Evictions(
-            ObjectName(kind if lost[0].owner else BARE_POD, owner.namespace, name),
+            name_of(owner, lost, before),
             tuple(live.key for live in lost),
             _count_with_node(owner, before.store) + sum(not live.node for live in lost),
             returning=len(lost),
@@ -415,9 +359,29 @@ def with_moves(
     lowest = outcome.lowest_ready
     if any(each.workload == outcome.workload for each in moved.values()):
         lowest = max(0, min(lowest, outcome.ready_before - 1))
+    effects = {each.owner: each for each in outcome.effects}
+    for owner, each in moved.items():
+        effects[owner] = _with_move(effects.get(owner), owner, each, before)
     return replace(
         outcome,
+        effects=worst_first(effects.values()),
         lowest_ready=lowest,
         evictions=(*(replace(each, is_move=True) for each in moved.values()), *outcome.evictions),
         otherwise=outcome.otherwise and with_moves(outcome.otherwise, keys, before, held),
+    )
+
+
+def _with_move(known: Effect | None, owner: Owner, move: Evictions, before: InitialState) -> Effect:
+    """Return the effect on a workload whose pods were moved, and may be preempted as well."""
+    pods, count = pods_under(owner, before.store), len(move.pods)
+    ready = sum(live.ready for live in pods)
+    if known is None:
+        after = Range.of(max(0, ready - move.left_pending))
+        known = Effect(move.workload, owner, len(pods), ready, after, after, Range.of(0))
+    lowest = max(0, ready - 1)
+    return replace(
+        known,
+        lowest=Range(min(known.lowest.min, lowest), min(known.lowest.max, lowest)),
+        evicted=Range(known.evicted.min + count, known.evicted.max + count),
+        disruptions=(Disruption.EVICTED, *known.disruptions),
     )

@@ -1,5 +1,6 @@
 """The events of a simulation: their codes, the queue of future ones, and the past ones."""
 
+import enum
 import heapq
 from collections.abc import Callable, Iterator, Mapping
 from typing import Any, Final, NamedTuple
@@ -27,6 +28,20 @@ The step is either a scan of the pending pods or a new node that becomes ready.
 """
 
 
+class Disruption(enum.StrEnum):
+    """What stops a pod, if not its own controller."""
+
+    EVICTED = "evicted"
+    """A drain or a move, within the pod's disruption budget."""
+    PREEMPTED = "preempted"
+    DELETED = "deleted"
+    """A command that asks no budget."""
+    TAINTED = "tainted"
+    """A NoExecute taint of its node."""
+    NODE_LOST = "node-lost"
+    """Its node is removed, or fails."""
+
+
 class SimulationEvent(Record):
     """A recorded event about one pod in a simulation."""
 
@@ -50,6 +65,16 @@ class SimulationEvent(Record):
     workload: Owner | None
     """The pod's topmost workload, such as a Deployment rather than its ReplicaSet."""
     facts: Mapping[str, Any] = field(default_factory=dict)
+
+    @property
+    def disruption(self) -> Disruption | None:
+        return self.facts.get("by")
+
+    @property
+    def ends_readiness(self) -> bool:
+        """Whether the pod counts as not Ready from then on."""
+        restarts = self.code == "updated-in-place" and not self.pod.ready
+        return restarts or self.code in ("deleted", "gone", "refused")
 
 
 class PlannedEvent(NamedTuple):

@@ -12,6 +12,7 @@ from typing import Final
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds
+from kschedx.simulate.events import Disruption
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
@@ -79,7 +80,7 @@ class EvictionApi:
             refused = self._check_and_decrement(live, key)
             if refused is not None:
                 return EvictionAttempt(refused, budgets)
-        world.delete(live.key, why="evicted", grace_seconds=grace_seconds)
+        world.delete(live.key, why="evicted", by=Disruption.EVICTED, grace_seconds=grace_seconds)
         return EvictionAttempt(EvictionResponse.EVICTED, budgets)
 
     def _check_and_decrement(self, live: LivePod, key: str) -> EvictionResponse | None:

@@ -2,29 +2,41 @@
 
 import enum
 from collections.abc import Callable, Iterator, Sequence
-from functools import partial
 from itertools import islice
-from typing import Final, Self
+from typing import Final, Self, cast
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.work import MAX_EXTRA_WORK, Units, extra_work_limit, stop_if_out_of_work
-from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner, owner_of, rollable_owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability, Scheduler
-from kschedx.simulate import chance, nodes
+from kschedx.simulate import chance
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
+from kschedx.simulate.change import (
+    Apply,
+    Change,
+    Cordon,
+    DeletePods,
+    MarkNew,
+    Settle,
+    Step,
+    Uncordon,
+)
+from kschedx.simulate.conditions import Conditions
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.kinds import controller_of, why_not_simulated
-from kschedx.simulate.end_state import GroupEndState, pods_under, read_outcome
+from kschedx.simulate.effect import BARE_POD, Range
+from kschedx.simulate.effect_reader import pods_under
+from kschedx.simulate.end_state import GroupEndState, read_outcome
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.outcome import BARE_POD, Outcome, Stop, StopCode
+from kschedx.simulate.outcome import Outcome, Stop, StopCode
+from kschedx.simulate.run import Result, run
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
@@ -85,9 +97,9 @@ class Experiment(Record, dict=True):
 
     def outcome(self, wanted: Wanted = Wanted.ANY) -> Outcome:
         """Simulate the least favourable order of events, and others if they can differ."""
-        simulation, first = self._first_run
-        is_cut = simulation.world.count_unsimulated_pods(self.owner)  # other orders add nothing
-        return first if is_cut else self._over_all_orders(first, simulation.world, wanted)
+        result, first = self._first_run
+        is_cut = result.world.count_unsimulated_pods(self.owner)  # other orders add nothing
+        return first if is_cut else self._over_all_orders(first, result.world, wanted)
 
     def with_next_rollout(self, outcome: Outcome) -> Outcome:
         """Add what stops a later restart. This uses up the simulation, so call it last."""
@@ -96,11 +108,11 @@ class Experiment(Record, dict=True):
         return outcome
 
     @cached_property
-    def _first_run(self) -> tuple[Simulation, Outcome]:
-        simulation, first = self._run(self.control_plane.without_ties, Choices())
-        if simulation.world.scale_up_varies:  # new nodes wake all pods at once, the oldest first
+    def _first_run(self) -> tuple[Result, Outcome]:
+        result, first = self._run(self.control_plane.without_ties, Choices())
+        if result.world.scale_up_varies:  # new nodes wake all pods at once, the oldest first
             return self._run(self.control_plane.without_ties, Choices(), by_age=True)
-        return simulation, first
+        return result, first
 
     def first_outcome(self) -> Outcome:
         """Simulate only one unfavourable order of events, with the oldest pods first."""
@@ -126,8 +138,8 @@ class Experiment(Record, dict=True):
             return worst
         search = chance.VictimSearch([*outcomes, *self._sampled_outcomes(first, world)], world)
         while not (search.is_settled or search.must_stop()):
-            simulation, outcome = self._run(self.control_plane, search.next_order(), by_age=True)
-            search.add(outcome, simulation.world)
+            result, outcome = self._run(self.control_plane, search.next_order(), by_age=True)
+            search.add(outcome, result.world)
         return search.outcome(self.before)
 
     def _other_outcomes(self, first: Outcome, world: World) -> Iterator[Outcome]:
@@ -183,65 +195,100 @@ class Experiment(Record, dict=True):
         *,
         by_age: bool = False,
         yields: bool = False,
-    ) -> tuple[Simulation, Outcome]:
+    ) -> tuple[Result, Outcome]:
         """Simulate one order. With `yields`, all other waiting pods are tried before its own."""
-        world = chance.world_for(choices, plane, self.snapshot)
-        stored = world.store.workloads.get(self.owner)
-        own = {live.key for live in pods_under(self.owner, world.store)}
-        item: Workload | None = self.item
+        change, completion = self._change(choices, late, by_age=by_age, yields=yields)
+        result = run(plane, self.snapshot, change, choices)
+        outcome = self.outcome_in(result.world)
+        return result, _as_completed(outcome) if completion.reached else outcome
+
+    def _change(
+        self, choices: Choices, late: Sequence[str], *, by_age: bool, yields: bool
+    ) -> tuple[Change, "CertainCompletion"]:
+        store = self.control_plane.initial_state(self.snapshot).store
+        stored, item = store.workloads.get(self.owner), cast("Workload | None", self.item)
+        own = {live.key: live for live in pods_under(self.owner, store)}
+        setup: list[Step] = [Cordon((*self.in_turn, *late))]
         if (
             stored
             and stored.runs_to_completion
             and len(own) < stored.desired_pods == stored.replicas
         ):
             item = stored  # it lacks pods, as for a quota, and goes on creating them
-            world.new_workloads.add(self.owner)
+            setup.append(MarkNew((self.owner,)))
         elif item is None and stored is not None and not stored.members:
-            del world.store.workloads[self.owner]  # its pods stay as they are
-        world.watched.add(self.owner)
-        world.keeps_first_order = True
-        world.is_cut_off = stop_if_out_of_work
+            setup.append(_Freeze(self.owner))
 
         def is_late(pod: PodView) -> bool:
             return (pod.key in own) != choices.last
 
-        simulation, completion = Simulation(world), CertainCompletion(self.owner)
-        for name in (*self.in_turn, *late):
-            nodes.cordon(world, name)
-        waiting = [world.store.pods[key] for key in world.cache.waiting if key in own]
-        # Between the deletion and the creation of a Job, any pod may take its room.
-        is_recreated = any(map(self.before.has_on_node, waiting))
-        held = waiting if yields or (is_recreated and choices.choose(2) == 0) else []
-        simulation.start(None if by_age else is_late, {live.key for live in held})
-        simulation.apply_workloads([item] if item else [])
-        for key in self.deleted_later:
-            world.delete(key)
-        self._let_nodes_join(simulation, late)
-        for live in held:
-            if world.store.pods.get(live.key) is live:
-                world.enqueue(live)
-        simulation.run(partial(completion.check, world))
-        outcome = self.outcome_in(world)
-        if completion.reached:
-            outcome = replace(outcome, ready=outcome.wanted, placed=outcome.waiting, stop=None)
-        return simulation, outcome
+        def queued_later(world: World) -> frozenset[str]:
+            waiting = [own[key] for key in world.cache.waiting if key in own]
+            # Between the deletion and the creation of a Job, any pod may take its room.
+            is_recreated = any(map(self.before.has_on_node, waiting))
+            is_held = yields or (is_recreated and choices.choose(2) == 0)
+            return frozenset(live.key for live in waiting if is_held)
 
-    def _let_nodes_join(self, simulation: Simulation, late: Sequence[str]) -> None:
+        completion = CertainCompletion(self.owner)
+        steps = (
+            Apply((item,) if item else ()),
+            DeletePods(tuple(self.deleted_later)),
+            *self._joining_nodes(late),
+            _QueueHeldPods(),
+            Settle(completion.check),
+        )
+        conditions = Conditions(
+            keeps_first_order=True,
+            is_late=None if by_age else is_late,
+            queued_later=queued_later,
+            is_cut_off=stop_if_out_of_work,
+        )
+        subjects = frozenset([self.owner])
+        return Change(steps, subjects, conditions=conditions, setup=tuple(setup)), completion
+
+    def _joining_nodes(self, late: Sequence[str]) -> Iterator[Step]:
         if late:
-            simulation.run()
+            yield Settle()
         for name in (*late, *self.in_turn):
-            nodes.uncordon(simulation.world, simulation.world.cluster.nodes[name].node)
+            yield Uncordon(name)
             if name not in late[_MAX_SINGLE_JOINS:-1]:
-                simulation.run()
+                yield Settle()
 
 
-def next_rollout(simulation: Simulation, item: Rollable) -> Stop | None:
+class _Freeze(Step):
+    """Let the pods of a workload stay as they are, since its controller is not simulated."""
+
+    owner: Owner
+
+    def perform(self, simulation: Simulation) -> None:
+        del simulation.world.store.workloads[self.owner]
+
+
+class _QueueHeldPods(Step):
+    """Add the pods of `Conditions.queued_later` to the queue, unless they have changed."""
+
+    def perform(self, simulation: Simulation) -> None:
+        world = simulation.world
+        for key in filter(world.queued_later.__contains__, world.initial.cluster.waiting):
+            if world.store.pods.get(key) is (live := world.initial.store.pods[key]):
+                world.enqueue(live)
+
+
+def _as_completed(outcome: Outcome) -> Outcome:
+    """Return the outcome of a rollout that was not simulated to its certain end."""
+    after = Range.of(outcome.wanted)
+    effects = (replace(e, after=after) if e.is_subject else e for e in outcome.effects)
+    return replace(
+        outcome, ready=outcome.wanted, placed=outcome.waiting, stop=None, effects=tuple(effects)
+    )
+
+
+def next_rollout(result: Result, item: Rollable) -> Stop | None:
     """Restart a workload once all is done, and return what stops its first new pod."""
-    world, owner = simulation.world, Owner.of(item)
+    world, owner = result.world, Owner.of(item)
     if not item.replaces_pods or not world.is_idle:
         return None
-    simulation.apply_workloads([with_restart_annotation(item)])
-    simulation.run(_first_pod_is_ready(world, owner))
+    result.then(Apply((with_restart_annotation(item),)), Settle(_first_pod_is_ready(world, owner)))
     mark_unknown_scale_ups(world, pods_under(owner, world.store))
     after = read_outcome(world, owner)
     is_stuck = after.stop is not None and after.stop.code in _LACKS
@@ -250,11 +297,10 @@ def next_rollout(simulation: Simulation, item: Rollable) -> Stop | None:
 
 def after_waiting(control_plane: ControlPlane, snapshot: Snapshot) -> World | None:
     """Return the cluster once nothing changes any more; None if that is too much work."""
-    simulation = Simulation(World(control_plane.without_ties, snapshot, Timing()))
-    is_enough = simulation.world.is_cut_off = extra_work_limit(_SHARE_OF_WAITING)
-    simulation.start()
-    simulation.run(is_enough)
-    return None if is_enough() else simulation.world
+    is_enough = extra_work_limit(_SHARE_OF_WAITING)
+    change = Change((Settle(lambda _: is_enough()),), conditions=Conditions(is_cut_off=is_enough))
+    world = run(control_plane.without_ties, snapshot, change).world
+    return None if is_enough() else world
 
 
 def is_too_varied(cluster: ClusterView, scheduler: Scheduler) -> bool:
@@ -270,10 +316,10 @@ def is_too_varied(cluster: ClusterView, scheduler: Scheduler) -> bool:
     return any(islice((each for each in rules if each.narrowed_to is None), most, None))
 
 
-def _first_pod_is_ready(world: World, owner: Owner) -> Callable[[], bool]:
+def _first_pod_is_ready(world: World, owner: Owner) -> Callable[[World], bool]:
     seen = len(world.events)
 
-    def check() -> bool:
+    def check(world: World) -> bool:
         stop_if_out_of_work()
         return any(e.code == "ready" and e.workload == owner for e in world.events[seen:])
 

@@ -1,4 +1,4 @@
-"""Functions that cordon, uncordon, add and remove nodes in a simulation.
+"""Functions that write, cordon, uncordon, add and remove nodes in a simulation.
 
 Upstream: kubectl pkg/drain/cordon.go (v0.35.4);
 pkg/controller/nodelifecycle/node_lifecycle_controller.go doNoScheduleTaintingPass,
@@ -24,7 +24,7 @@ _NOT_READY_TAINT: Final = Taint("node.kubernetes.io/not-ready", effect=NO_SCHEDU
 """The taint that a new node has until its kubelet reports Ready."""
 
 
-def _write(world: World, node: Node) -> None:
+def write(world: World, node: Node) -> None:
     """Create or update a node object, and notify the scheduler and the DaemonSets."""
     old = world.cache.node(node.name)
     world.cluster = world.cluster.with_objects([node])
@@ -43,7 +43,7 @@ def cordon(world: World, name: str) -> None:
     """Mark a node as unschedulable. Its pods keep running."""
     node = world.cluster.nodes[name].node
     if not node.spec.unschedulable:
-        _write(world, node.with_cordon(unschedulable=True))
+        write(world, node.with_cordon(unschedulable=True))
 
 
 def uncordon(world: World, node: Node) -> None:
@@ -52,8 +52,8 @@ def uncordon(world: World, node: Node) -> None:
     Pending pods are retried after each of the two changes.
     """
     schedulable = node.with_cordon(unschedulable=False)
-    _write(world, _tainted(schedulable, UNSCHEDULABLE))
-    world.event_queue.add(world.now, CLIENT, partial(_write, world, schedulable))
+    write(world, _tainted(schedulable, UNSCHEDULABLE))
+    world.event_queue.add(world.now, CLIENT, partial(write, world, schedulable))
 
 
 def _tainted(node: Node, taint: Taint) -> Node:
@@ -66,7 +66,7 @@ def add(world: World, node: Node, like: Node) -> None:
     Its static pods, volume drivers and devices are copied from the existing node `like`.
     """
     _register(world, node, like, _NOT_READY_TAINT)
-    world.event_queue.add(world.now, CLIENT, partial(_write, world, node))
+    world.event_queue.add(world.now, CLIENT, partial(write, world, node))
 
 
 def add_together(world: World, new: Sequence[tuple[Node, Node]]) -> None:
@@ -74,7 +74,7 @@ def add_together(world: World, new: Sequence[tuple[Node, Node]]) -> None:
 
     def open_all() -> None:
         for node, _ in new:
-            _write(world, node)
+            write(world, node)
 
     for node, like in new:
         _register(world, node, like, UNSCHEDULABLE)
@@ -84,7 +84,7 @@ def add_together(world: World, new: Sequence[tuple[Node, Node]]) -> None:
 def _register(world: World, node: Node, like: Node, taint: Taint) -> None:
     world.new_nodes.add(node.name)
     world.set_objects(drivers_objects(node.name, like.name, world.snapshot))
-    _write(world, _tainted(node, taint))
+    write(world, _tainted(node, taint))
     before = world.initial.cluster.nodes.get(like.name)
     for pod in static_pods(node, before) if before is not None else ():
         if world.create(pod, owner_of(pod.metadata)):
@@ -99,4 +99,4 @@ def remove(world: World, name: str) -> None:
     )
     _notify_node_changed(world, NodeEvent(old, None))
     for live in world.store.pods.on_nodes([name]):
-        world.remove(live.key, by_force=True)
+        world.remove(live.key, with_node=True)

@@ -217,6 +217,7 @@ class Exploration(Record, Generic[R]):
     runs: int
     complete: bool
     """Whether all possible orders of events were simulated."""
+    all_runs: tuple[R, ...] = ()
 
 
 def share_for(nodes: int) -> float:
@@ -244,17 +245,17 @@ def explore(
     worst = best = simulate(first)
     if order != "both" or not first.options:
         return Exploration(worst, best, 1, complete=not first.options)
-    seen = {tuple(first.made)}
+    seen, made_runs = {tuple(first.made)}, [worst]
     queue = deque([Choices(last=True), *first.alternatives()])
     runs, max_runs = 1, max_runs + first.sample_count
     while queue and worst.succeeds == best.succeeds:
         if runs >= max_runs or (is_enough() and (runs > 1 or worst.succeeds)):
-            return Exploration(worst, best, runs, complete=False)
+            return Exploration(worst, best, runs, complete=False, all_runs=tuple(made_runs))
         choices = queue.popleft()
         fixed = choices.fixed
         if fixed and any(made[: len(fixed)] == fixed for made in seen):
             continue
-        run = simulate(choices)
+        made_runs.append(run := simulate(choices))
         runs += not choices.sample or tuple(choices.made) not in seen
         if run.succeeds:
             best = best if best.succeeds else run
@@ -263,4 +264,4 @@ def explore(
         if tuple(choices.made) not in seen:
             seen.add(tuple(choices.made))
             queue.extend(choices.alternatives())
-    return Exploration(worst, best, runs, complete=not queue)
+    return Exploration(worst, best, runs, complete=not queue, all_runs=tuple(made_runs))

@@ -9,11 +9,8 @@ from typing import Final
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds
-from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
-
-BARE_POD: Final = "Pod"
-"""The kind of the workload that a pod without a controller is."""
+from kschedx.simulate.effect import BARE_POD, Effect, across_orders
 
 
 class StopCode(enum.StrEnum):
@@ -110,23 +107,6 @@ class Loss(Record):
             priority=max(each.priority for each in lost),
             pods=tuple(dict.fromkeys(key for each in lost for key in each.pods)),
         )
-
-
-class LastingLoss(Record):
-    """A workload that another one's change, or a drain, leaves with fewer Ready pods."""
-
-    workload: ObjectName
-    before: int
-    after: int
-    """The number of its Ready pods in the end, while any drained nodes are still cordoned."""
-
-    @property
-    def is_outage(self) -> bool:
-        return not self.after
-
-    @property
-    def owner(self) -> Owner:
-        return Owner(self.workload.kind, self.workload.namespace, self.workload.name)
 
 
 class Harm(Record):
@@ -235,6 +215,7 @@ class DrainEndState(Record):
     """The nodes that are cordoned in the end. An upgrade has none."""
     workloads: tuple[Outcome, ...]
     """The outcome of each workload that the drain touches."""
+    effects: Hidden[tuple[Effect, ...]] = ()
     lost_data: tuple[str, ...] = ()
     """The pods whose emptyDir data is lost, as "namespace/name"."""
     lost_claims: tuple[str, ...] = ()
@@ -291,6 +272,8 @@ class Outcome(Record):
     """The nodes that the workload's pods get, in that order."""
     pending: Hidden[tuple[str, ...]] = ()
     """The replacements of drained pods that get no node."""
+    effects: Hidden[tuple[Effect, ...]] = ()
+    """The effects on the workload itself and on those that lose pods for it, the worst first."""
 
     @published
     def reaches_goal(self) -> bool:
@@ -329,16 +312,6 @@ class Outcome(Record):
     def left_pending(self) -> int:
         """The number of preempted pods whose replacements are known to get no node."""
         return sum(each.left_pending for each in self.preempted)
-
-    @property
-    def lasting_losses(self) -> tuple[LastingLoss, ...]:
-        """The other workloads whose preempted pods get no node again, the worst first."""
-        losses = (
-            LastingLoss(each.workload, each.of, max(0, each.of - each.left_pending))
-            for each in self.preempted
-            if each.workload != self.workload and each.left_pending and each.of
-        )
-        return tuple(sorted(losses, key=lambda each: (each.after, each.workload)))
 
     @property
     def harm(self) -> Harm:
@@ -396,7 +369,8 @@ class Outcome(Record):
         possible = lost.union(*(run.evicted_instead for run in runs))
         certain = {each.workload for each in worst.preempted}
         instead, cascades = tuple(sorted(possible - certain)), any(run.cascades for run in runs)
-        worst = replace(worst, evicted_instead=instead, cascades=cascades)
+        effects = across_orders([run.effects for run in runs])
+        worst = replace(worst, evicted_instead=instead, cascades=cascades, effects=effects)
         harm, lowest = Harm.across(runs), min(run.lowest_ready for run in runs)
         varies = harm.figures != worst.harm.figures
         worst = replace(worst, lowest_ready=lowest, harm_range=harm if varies else None)

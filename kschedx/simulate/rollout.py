@@ -11,24 +11,23 @@ node. A rolling Deployment does not.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import partial
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from itertools import pairwise
-from typing import TypeGuard
 
-from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import few_names
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import Timing
-from kschedx.cluster.ownership import Owner, template_of
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.quotas import POD_OBJECTS, QuotaRefusal
 from kschedx.cluster.revisions import without_hash
-from kschedx.engine.causes.simulation import Deleted, Unknown
+from kschedx.engine.causes.simulation import Unknown
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
+from kschedx.simulate.change import Apply, Change, EvictByTaints, Settle, Step
+from kschedx.simulate.conditions import Conditions
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.controller import Controller, MissedDeadline
 from kschedx.simulate.controllers.facts import OutsideWait
@@ -37,6 +36,7 @@ from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.other_pods import Anyway, doubt_if_they_matter, set_aside_undecided
+from kschedx.simulate.run import Result, run
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy, World
@@ -82,6 +82,8 @@ class Rollout(Record):
     """A function that ends the rollout of the first version early, by returning True."""
     taken_by_undecided: frozenset[str] = frozenset()
     """The nodes that Pending pods of other workloads take, if it is unknown whether they fit."""
+    is_held_back: Callable[[World, LivePod], bool] | None = None
+    """The function that tells which pods of other workloads get no node, to test their blame."""
 
     @property
     def owner(self) -> Owner:
@@ -100,43 +102,33 @@ class Rollout(Record):
 
         Without `choices`, the order that is most likely to fail is used.
         """
-        choices = choices or Choices()
-        world = World(
-            self.control_plane, self.snapshot, self.timing, policy=self.policy, choices=choices
-        )
-        if self.never_ready:
-            world.never_ready = partial(self._has_first_template, world)
-        world.arrivals, world.keeps_waiting = dict(self.arrivals), self.keeps_waiting
-        world.recovery, world.taken_by_undecided = self.recovery, self.taken_by_undecided
-        world.watched.update(map(Owner.of, self.first_changes))
-        simulation = Simulation(world)
-        simulation.start()
-        if self.after_taint_evictions:
-            simulation.evict_by_taints()
-        change = change_and_delete if self.deletes_old_pods else Simulation.apply_workloads
-        change(simulation, self.first_changes)
-        simulation.run(None if self.until is None else partial(self.until, world))
-        simulated = SimulatedRollout(self, choices, simulation)
-        for before, step in pairwise(self.steps):
-            resized = before.templates == step.templates and simulated.complete
-            self._let_abort(simulation)
-            simulation.wait()
-            change(simulation, (step,))
-            simulation.run()
-            simulated = SimulatedRollout(self, choices, simulation, resized)
-        if self.through_abort:
-            self._let_abort(simulation)
-        if world.autoscaling is not None and not simulated.complete:
-            mark_unknown_scale_ups(world, simulated.pods)
-        set_aside_undecided(world)
+        result = run(self.control_plane, self.snapshot, self._change, choices)
+        resized = next((end for end in reversed(result.ends) if isinstance(end, bool)), False)
+        simulated = SimulatedRollout(self, result, resized)
+        if result.world.autoscaling is not None and not simulated.complete:
+            mark_unknown_scale_ups(result.world, simulated.pods)
+        set_aside_undecided(result.world)
         return simulated
 
-    def _let_abort(self, simulation: Simulation) -> None:
-        """Let the controller abort the rollout, if its progress deadline asks for that."""
-        controller = controller_of(simulation.world, self.owner)
-        if controller.aborts_after is not None:
-            controller.abort()
-            simulation.run()
+    @property
+    def _change(self) -> Change:
+        steps: list[Step] = [EvictByTaints()] if self.after_taint_evictions else []
+        steps += Apply(self.first_changes, self.deletes_old_pods), Settle(self.until)
+        steps += (_NextVersion(self, *pair) for pair in pairwise(self.steps))
+        if self.through_abort:
+            steps.append(_LetAbort(self.owner))
+        conditions = Conditions(
+            self.timing,
+            self.policy,
+            self.recovery,
+            self._has_first_template if self.never_ready else None,
+            self.arrivals,
+            self.keeps_waiting,
+            self.taken_by_undecided,
+            self.is_held_back,
+        )
+        subjects = frozenset(map(Owner.of, self.first_changes))
+        return Change(tuple(steps), subjects, conditions=conditions)
 
     def _has_first_template(self, world: World, live: LivePod) -> bool:
         if live.owner is None or world.store.workload_of(live) != self.owner:
@@ -145,19 +137,52 @@ class Rollout(Record):
         return controller_of(world, self.owner).has_template(live, template)
 
 
+class _LetAbort(Step):
+    """Let the controller abort the rollout, if its progress deadline asks for that."""
+
+    owner: Owner
+
+    def perform(self, simulation: Simulation) -> None:
+        controller = controller_of(simulation.world, self.owner)
+        if controller.aborts_after is not None:
+            controller.abort()
+            simulation.run()
+
+
+class _NextVersion(Step):
+    """Apply the next version of the workload, once the cluster is idle."""
+
+    rollout: Rollout
+    before: Rollable
+    after: Rollable
+
+    def perform(self, simulation: Simulation) -> bool:
+        """Return whether it only scales a workload whose rollout is complete."""
+        so_far = SimulatedRollout(self.rollout, Result(Change(()), simulation))
+        resizes = self.before.templates == self.after.templates and so_far.complete
+        _LetAbort(self.rollout.owner).perform(simulation)
+        simulation.wait()
+        Apply((self.after,), self.rollout.deletes_old_pods).perform(simulation)
+        simulation.run()
+        return resizes
+
+
 class SimulatedRollout(Record, dict=True):
     """The final state of one simulated rollout."""
 
     rollout: Rollout
-    choices: Choices
-    simulation: Simulation
+    result: Result
     resized: bool = False
     """Whether the last change only scales a workload whose rollout was already complete."""
 
     @cached_property
     def world(self) -> World:
         """The final state of the cluster. Whoever lets the simulation go on changes it."""
-        return self.simulation.world
+        return self.result.world
+
+    @property
+    def choices(self) -> Choices:
+        return self.world.choices
 
     @cached_property
     def owner(self) -> Owner:
@@ -175,10 +200,9 @@ class SimulatedRollout(Record, dict=True):
     def controller(self) -> Controller[Workload]:
         return controller_of(self.world, self.owner)
 
-    @cached_property
+    @property
     def anyway(self) -> Anyway:
-        """The preemptions that would also happen without the rollout."""
-        return Anyway.of(self.world)
+        return self.result.anyway
 
     @cached_property
     def own_events(self) -> Sequence[SimulationEvent]:
@@ -356,30 +380,3 @@ class SimulatedRollout(Record, dict=True):
             return None
         changes = len(self.rollout.steps)
         return self.controller.missed_deadline(complete=self.complete, changes=changes)
-
-
-def waits_for_deletion(item: Object, before: Object | None) -> TypeGuard[Rollable]:
-    """Whether a workload has a new template, but replaces its pods only when they are deleted."""
-    on_delete = isinstance(item, Rollable) and not item.replaces_pods
-    return on_delete and before is not None and template_of(before) != template_of(item)
-
-
-def change_and_delete(simulation: Simulation, items: Iterable[Workload]) -> None:
-    """Apply the changed workloads, and delete the old pods of any OnDelete workload.
-
-    Old pods that are not Ready are deleted immediately. The Ready ones are deleted one at a time.
-    """
-    world = simulation.world
-    written: list[Workload] = []
-    not_ready = []
-    for item in items:
-        owner = Owner.of(item)
-        if waits_for_deletion(item, world.store.workloads.get(owner)):
-            not_ready += [live for live in world.store.pods_of(owner) if not live.ready]
-            written.append(item.one_pod_at_a_time())
-        else:
-            written.append(item)
-    simulation.apply_workloads(written)
-    for live in not_ready:
-        if (current := world.store.pods.get(live.key)) is not None and current.uid == live.uid:
-            world.delete(live.key, why=Deleted.OLD_AND_NOT_READY.of())

@@ -19,6 +19,7 @@ from kschedx.engine.causes.simulation import NOT_TRIED, Deleted
 from kschedx.engine.decision import Decision, format_rejection
 from kschedx.engine.queue import QueuedPod
 from kschedx.simulate import kubelet, other_pods
+from kschedx.simulate.events import Disruption
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Race
 from kschedx.simulate.world import World
@@ -251,7 +252,7 @@ def _apply_preemption(world: World, live: LivePod, preemption: Preemption | None
     world.evictions[live.key, live.uid, node] += 1
     live = world.nominate(live, node)
     for victim in victims:
-        world.delete(victim, why=Deleted.PREEMPTED.of(live.key), preempted=True)
+        world.delete(victim, why=Deleted.PREEMPTED.of(live.key), by=Disruption.PREEMPTED)
     for other in displaced_nominees(live.view, node, world.cluster):
         if other.key in world.store.pods:
             world.nominate(world.store.pods[other.key], "")

@@ -11,6 +11,7 @@ from kschedx.engine.batch import Batch, Group
 from kschedx.engine.causes.simulation import Deleted, Unknown
 from kschedx.engine.decision import decision_of
 from kschedx.engine.scheduler import Scheduler
+from kschedx.simulate.events import Disruption
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.scheduling import bind, record_failure
 from kschedx.simulate.world import World
@@ -145,4 +146,4 @@ def _apply_batch(world: World, batch: Batch) -> None:
     world.evictions.update(sorted(pairs))
     for eviction in batch.evictions:
         why = Deleted.EVICTED_FOR.of(eviction.reason, eviction.for_pod)
-        world.delete(eviction.pod, why=why, preempted=True)
+        world.delete(eviction.pod, why=why, by=Disruption.PREEMPTED)

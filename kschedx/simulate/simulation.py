@@ -7,7 +7,7 @@ the replacement pod exists.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable
+from collections.abc import Callable, Iterable
 from fractions import Fraction
 from itertools import pairwise
 from typing import TYPE_CHECKING, Final
@@ -19,7 +19,6 @@ from kschedx.cluster.clock import Seconds
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.revisions import without_hash
-from kschedx.engine.causes.simulation import Deleted
 from kschedx.simulate import kubelet, scheduling
 from kschedx.simulate.autoscaler import AutoscalerLoop
 from kschedx.simulate.controllers.disruption import DisruptionController
@@ -97,17 +96,14 @@ class Simulation:
         self.operators: Callable[[], bool] = lambda: False
         """Lets operators react once all other controllers are idle; returns whether any did."""
 
-    def start(
-        self, is_late: Callable[[PodView], bool] | None = None, held: Container[str] = ()
-    ) -> None:
+    def start(self, is_late: Callable[[PodView], bool] | None = None) -> None:
         """Initialize the scheduling queue and the kubelets with their state in the snapshot.
 
-        `is_late` says which of the pending pods come after the others of their priority. The
-        caller adds the pods with the `held` keys to the queue later.
+        `is_late` says which of the pending pods come after the others of their priority.
         """
         world = self.world
         waiting = sorted(
-            (view for key, view in world.cache.waiting.items() if key not in held),
+            (view for key, view in world.cache.waiting.items() if key not in world.queued_later),
             key=lambda view: (-view.priority, world.store.pods[view.key].created, view.key),
         )
         if is_late is not None or not world.keeps_first_order:
@@ -160,12 +156,6 @@ class Simulation:
                 world.event_queue.add(timing.stop(live.pod), STOPPED, live.key, live.uid)
         elif live.active and not kubelet.stays_unready(world, live):
             kubelet.start(world, live)
-
-    def evict_by_taints(self) -> None:
-        """Delete the pods that a taint evicts sooner or later, and let their controllers react."""
-        for live in self.world.initial.evicted_by_taints:
-            self.world.delete(live.key, why=Deleted.BY_TAINT.of(live.node))
-        self.run()
 
     def apply_workloads(self, workloads: Iterable[Workload]) -> None:
         """Apply the changed workloads in order, as kubectl does, and mark them as under test."""

@@ -25,7 +25,7 @@ from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import release_devices, with_claims
 from kschedx.cluster.missing_facts import missing_fact
 from kschedx.cluster.needs import NeedKind
-from kschedx.cluster.ownership import Owner
+from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import QuotaRefusal
@@ -46,6 +46,7 @@ from kschedx.simulate.events import (
     ATTACHED,
     RESYNC,
     STOPPED,
+    Disruption,
     EventQueue,
     SimulationEvent,
 )
@@ -190,6 +191,12 @@ class World:
         these workloads.
         """
         self.never_ready: Callable[[LivePod], bool] = lambda live: False
+        self.is_held_back: Callable[[LivePod], bool] = lambda live: False
+        self.queued_later: frozenset[str] = frozenset()
+        """The pods that wait at second 0, and that a later step adds to the queue."""
+        self.syncs_ready_daemons = True
+        """Whether a DaemonSet is synced again when one of its pods becomes Ready."""
+        self.deleted_workloads: set[Owner] = set()
         self.recovery = Recovery.BY_RESTART
         self.cannot_start: dict[str, tuple[NeedKind, str]] = {}
         """What the pods lack that have a node and never start, with a clause on why, by uid."""
@@ -291,6 +298,12 @@ class World:
             self.store.put_workload(item)
             self._mark_dirty(owner)
 
+    def forget_workload(self, owner: Owner) -> None:
+        """Delete a workload, so that no controller replaces its pods."""
+        self.store.workloads.pop(owner, None)
+        self.dirty.pop(owner, None)
+        self.deleted_workloads.add(owner)
+
     def set_objects(self, items: Iterable[Object]) -> None:
         """Create or update objects that scheduling looks up, such as PersistentVolumeClaims."""
         self.cache.set_snapshot(self.snapshot.with_objects(items))
@@ -353,7 +366,7 @@ class World:
             unknown = why_held_is_unknown(live, held, self.snapshot)
             if unknown:
                 self.not_checked[live.key] = unknown
-        self.queue.add(live.view, self.now, held=held is not None)
+        self.queue.add(live.view, self.now, held=held is not None or self.is_held_back(live))
 
     def refusal_of(self, workload: Owner | None) -> CreationRefusal | None:
         """Return why the API server refuses the pods of a workload or of its ReplicaSets now."""
@@ -399,7 +412,12 @@ class World:
             self.record("arrived", self.store.pods[pod.key])
 
     def delete(
-        self, key: str, *, why: str = "", preempted: bool = False, grace_seconds: int | None = None
+        self,
+        key: str,
+        *,
+        why: str = "",
+        by: Disruption | None = None,
+        grace_seconds: int | None = None,
     ) -> None:
         """Delete a pod gracefully.
 
@@ -409,7 +427,7 @@ class World:
         live = self.store.pods.get(key)
         if live is None or live.terminating:
             return
-        self.record("deleted", live, why=why)
+        self.record("deleted", live, why=why, by=by)
         if not live.node or live.terminal or grace_seconds == 0:
             self.remove(key)
             return
@@ -417,7 +435,7 @@ class World:
         if grace_seconds is not None:
             pod = pod.with_spec(termination_grace_period_seconds=grace_seconds)
         pod = replace(pod, metadata=replace(pod.metadata, deletion_timestamp=self.timestamp()))
-        if preempted:
+        if by is Disruption.PREEMPTED:
             target = PodCondition("DisruptionTarget", "True", "PreemptionByScheduler")
             conditions = (*pod.status.conditions, target)
             pod = replace(pod, status=replace(pod.status, conditions=conditions))
@@ -430,12 +448,12 @@ class World:
             self.event_queue.add(self.now + seconds, STOPPED, key, live.uid)
         self._notify_pod_changed(live)
 
-    def remove(self, key: str, *, by_force: bool = False) -> None:
-        """Remove the pod object, unless a finalizer keeps it."""
+    def remove(self, key: str, *, with_node: bool = False) -> None:
+        """Remove the pod object, unless a finalizer keeps it and its node stays."""
         live = self.store.pods[key]
-        if live.pod.holding_finalizers and not by_force:
+        if live.pod.holding_finalizers and not with_node:
             return
-        self.record("gone", live)
+        self.record("gone", live, by=Disruption.NODE_LOST if with_node and live.active else None)
         self.store.pods.remove(key)
         self.queue.remove(key)
         self._detach(live)
@@ -508,6 +526,8 @@ class World:
         live = self.update_pod(live, replace(live.pod, status=status), ready_since=ready_since)
         self._notify_pod_changed(live)
         self.record("ready" if live.ready else "not-ready", live)
+        if not self.syncs_ready_daemons and live.owner and is_one_per_node(live.pod):
+            self.dirty.pop(live.owner, None)
         if self.blocked.reasons and self.webhooks.is_endpoint(live):
             for namespace in sorted({owner.namespace for owner in self.blocked.reasons}):
                 for owner, at in self.blocked.plan_retries(namespace, self.now, self.choose):

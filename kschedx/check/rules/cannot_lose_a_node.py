@@ -8,12 +8,11 @@ from kschedx.check.applied import Applied
 from kschedx.check.findings import Finding, Severity, part_of
 from kschedx.check.rules.rule import CheckContext, CheckRule
 from kschedx.check.targets import CheckTarget
-from kschedx.cluster.clock import Timing
 from kschedx.cluster.references import ObjectName
 from kschedx.rows.row import Label, Row
-from kschedx.simulate import nodes
-from kschedx.simulate.simulation import Simulation
-from kschedx.simulate.world import World
+from kschedx.simulate.change import Change, RemoveNode, Settle
+from kschedx.simulate.effect_reader import pods_under
+from kschedx.simulate.run import run
 
 
 class _Loss(Record):
@@ -73,15 +72,11 @@ def _losses(applied: Applied, node: str) -> Iterator[tuple[ObjectName, _Loss]]:
             on_node[target.shown] = target
     if not on_node:
         return
-    after = World(applied.control_plane, applied.after, Timing())
-    simulation = Simulation(after)
-    simulation.start()
-    nodes.remove(after, node)
-    simulation.run()
+    result = run(applied.control_plane, applied.after, Change((RemoveNode(node), Settle())))
+    world = result.world
     for subject, target in on_node.items():
-        before = [live for live in applied.pods(target) if live.active]
-        here = sum(live.node == node for live in before)
-        new = after.store.pods_of_workload(target.owner)
-        placed = sum(bool(live.node) or not after.scheduler.serves(live.view) for live in new)
-        unplaced = sum(bool(live.node) for live in before) - placed
-        yield subject, _Loss(node, here, min(unplaced, here))
+        effect = result.reader.effect(target.owner)
+        waiting = (live for live in pods_under(target.owner, world.store) if not live.node)
+        unknown = sum(not world.scheduler.serves(live.view) for live in waiting)
+        lost = effect.evicted.max
+        yield subject, _Loss(node, lost, min(effect.unplaced - unknown, lost))

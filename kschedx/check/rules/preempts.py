@@ -4,7 +4,6 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget
-from kschedx.base.record import replace
 from kschedx.base.words import few_names, noun_and_names
 from kschedx.check import suspects
 from kschedx.check.applied import Applied
@@ -15,12 +14,12 @@ from kschedx.check.rules.rule import CheckContext, CheckRule, RuleScope
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.edits.edit import Wording
-from kschedx.fixes.harm_rows import losses_in_words, victims_in_words
+from kschedx.fixes.harm_rows import victims_in_words
 from kschedx.rows.row import Label, Row
-from kschedx.simulate.end_state import pods_under, read_outcome
+from kschedx.simulate.effect import BARE_POD, Effect, harmed_in
+from kschedx.simulate.end_state import read_outcome
 from kschedx.simulate.events import SimulationEvent
-from kschedx.simulate.outcome import BARE_POD, LastingLoss, Outcome
-from kschedx.simulate.world import World
+from kschedx.simulate.outcome import Outcome
 
 
 class Preempts(CheckRule):
@@ -58,10 +57,10 @@ class Preempts(CheckRule):
             nodes = {victim: e.node for e in events for victim in e.facts["victims"]}
             victims = (_victim_row(f"{victim} on {node}") for victim, node in sorted(nodes.items()))
             outcome = read_outcome(applied.world, target.owner)
-            harmed, words = _with_all_losses(outcome, applied.world), _wording(applied)
+            harmed, words = harmed_in(outcome.effects), _wording(applied)
             headline = f"{name} would evict {few_names(sorted(nodes))}"
             if outcome.victims:  # otherwise they are new pods too
-                headline = _headline(str(name), outcome, harmed, words)
+                headline = _headline(str(name), outcome, outcome.effects, words)
             is_job = target.workload is not None and target.workload.runs_to_completion
             yield Finding(
                 self.code,
@@ -71,17 +70,17 @@ class Preempts(CheckRule):
                     "its pods have a higher priority, "
                     f"and take the room on {few_names(sorted(set(nodes.values())))}"
                 ),
-                (*_harm_rows(applied, events, harmed, name.namespace), *victims),
+                (*_harm_rows(applied, events, name.namespace), *victims),
                 "That lasts until its pods have finished." if harmed and is_job else "",
                 fixes=room_for_victims(applied, target) if harmed and applied.with_fixes else (),
                 suspects=suspects.PRIORITY_CLASS,
                 amount=len(nodes),
-                harmed=harmed,
+                effects=outcome.effects,
             )
 
     def _harmful_rollouts(self, context: CheckContext) -> Iterator[Finding]:
         """Report the rollouts that are not stuck, but whose victims get no node again."""
-        harmful = [problem for problem in context.rollouts if problem.result.harmed]
+        harmful = [problem for problem in context.rollouts if harmed_in(problem.result.effects)]
         # Rollouts that are simulated together all see the same harm.
         for problem in [each for each in harmful if each.result.preempts] or harmful[:1]:
             name, result = problem.target.shown, problem.result
@@ -90,14 +89,14 @@ class Preempts(CheckRule):
                 yield Finding(
                     self.code,
                     name,
-                    _headline(f"the rollout of {name}", end_state, result.harmed, words),
+                    _headline(f"the rollout of {name}", end_state, result.effects, words),
                     "its new pods need more room, and have a higher priority",
                     result.rows,
                     fixes=first_full_fix(result),
                     suspects=suspects.PRIORITY_CLASS,
                     amount=len(end_state.victims),
                     has_assumptions=True,
-                    harmed=result.harmed,
+                    effects=result.effects,
                 )
 
 
@@ -105,22 +104,14 @@ def _wording(applied: Applied) -> Wording:
     return Wording(Pod(), applied.world.initial.cluster, "")
 
 
-def _headline(who: str, outcome: Outcome, harmed: Sequence[LastingLoss], words: Wording) -> str:
+def _headline(who: str, outcome: Outcome, effects: Sequence[Effect], words: Wording) -> str:
     """Name the workloads that go down, or else the victims. Chance decides between equal pods."""
-    down = [e.workload for e in harmed if e.is_outage and e.workload.kind != BARE_POD]
-    if down:
-        return f"{who} would leave {few_names(list(map(str, down)))} with no Ready pod"
+    owned = (each for each in harmed_in(effects) if each.workload.kind != BARE_POD)
+    if down := [str(each.workload) for each in owned if not each.after.max]:
+        return f"{who} would leave {few_names(down)} with no Ready pod"
+    if not outcome.victims:
+        return f"{who} may evict pods of {few_names([str(e.workload) for e in harmed_in(effects)])}"
     return f"{who} would evict {victims_in_words(outcome.harm, words)}"
-
-
-def _with_all_losses(outcome: Outcome, world: World) -> tuple[LastingLoss, ...]:
-    """Return one workload's lasting losses, including the pods that the other manifests evict."""
-
-    def in_the_end(loss: LastingLoss) -> LastingLoss:
-        with_node = sum(bool(live.node) for live in pods_under(loss.owner, world.store))
-        return replace(loss, after=with_node) if world.simulates(loss.owner) else loss
-
-    return tuple(map(in_the_end, outcome.lasting_losses))
 
 
 def _victim_row(victim: str) -> Row:
@@ -130,12 +121,9 @@ def _victim_row(victim: str) -> Row:
 def _harm_rows(
     applied: Applied,
     events: Iterable[SimulationEvent],
-    harmed: Iterable[LastingLoss],
     namespace: str,
 ) -> Iterator[Row]:
-    """Yield the losses that the headline does not name, and the budgets that break."""
-    if rest := [each for each in harmed if not each.is_outage or each.workload.kind == BARE_POD]:
-        yield Row(Label.HARM, losses_in_words(rest, _wording(applied)))
+    """Yield the budgets that break."""
     if budgets := sorted({key for event in events for key in event.facts.get("budgets", ())}):
         names = [relative_name(key, namespace) for key in budgets]
         yield Row(Label.HARM, f"breaks {noun_and_names('PodDisruptionBudget', names)}")

@@ -20,6 +20,9 @@ class Unknown(_Cause):
     """Why a simulation may differ from the cluster."""
 
     NOT_READ = "{} {} was not found"
+    OWNER_NOT_FOUND = "{} was not found"
+    OWNER_NOT_SIMULATED = "{} is not simulated"
+    MAY_RECREATE = "{} may recreate pod {}"
     KINDS_NOT_READ = "no {} objects were read"
     REPLICA_SETS_NOT_READ = "its ReplicaSets were not read"
     NOT_MODELLED = "{} is not modelled"
@@ -67,4 +70,5 @@ class Deleted(_Cause):
     PREEMPTED = "preempted by {}"
     EVICTED_FOR = "{} for {}"
     BY_TAINT = "a taint of {} evicts it"
+    WITH_OWNER = "its owner is deleted"
     OLD_AND_NOT_READY = "its revision is old and it is not Ready"

@@ -345,10 +345,13 @@ class Edit(Record):
         """The text of a Harm row that no simulation shows; empty if there is none."""
         return ""
 
+    def drawbacks(self, pod: Pod) -> Iterator[str]:
+        """Yield what the edit gives up for this pod. By default, that is `drawback`."""
+        return filter(None, [self.drawback])
+
     def rows(self, words: Wording) -> Iterator[Row]:
         """Yield the edit's Harm, Ask and Note rows. What the simulation shows is not among them."""
-        if self.drawback:
-            yield Row(Label.HARM, self.drawback)
+        yield from (Row(Label.HARM, text) for text in self.drawbacks(words.pod))
         if self.ask:
             text = ", ".join(filter(None, (self.ask, self.question)))
             yield Row(Label.ASK, text, is_detail=self.is_ask_obvious)

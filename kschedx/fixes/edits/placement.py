@@ -112,8 +112,8 @@ class DropNodeSelector(PodEdit):
         labels = join_names([f"{each.key}={each.value}" for each in (self, *others)])
         return f"remove {labels} from the nodeSelector of {words.workload}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        return _left_behind(words.pod)
+    def drawbacks(self, pod: Pod) -> Iterator[str]:
+        return _left_behind(pod)
 
     def apply_to_pod(self, pod: Pod) -> Pod:
         left = {key: value for key, value in pod.spec.node_selector.items() if key != self.key}
@@ -185,19 +185,19 @@ class DropNodeAffinity(AffinityEdit):
     def describe(self, words: Wording) -> str:
         return f"remove the required node affinity of {words.workload}"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        return _left_behind(words.pod)
+    def drawbacks(self, pod: Pod) -> Iterator[str]:
+        return _left_behind(pod)
 
     def loosen(self, affinity: Affinity) -> Affinity:
         return affinity.without_required_nodes()
 
 
-def _left_behind(pod: Pod) -> Iterator[Row]:
-    """Yield a row if the pod has files on its node, which another node lacks."""
+def _left_behind(pod: Pod) -> Iterator[str]:
+    """Yield a clause if the pod has files on its node, which another node lacks."""
     names = [volume.name for volume in pod.spec.volumes if volume.host_path is not None]
     if names and not is_one_per_node(pod):
         volumes = noun_and_names("volume", names)
-        yield Row(Label.HARM, f"the data of its hostPath {volumes} stays behind")
+        yield f"the data of its hostPath {volumes} stays behind"
 
 
 class WidenNodeAffinity(AffinityEdit):
@@ -212,8 +212,8 @@ class WidenNodeAffinity(AffinityEdit):
     def message(self) -> str:
         return f"also accept {self.key}={self.value} in the required node affinity"
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        return _left_behind(words.pod)
+    def drawbacks(self, pod: Pod) -> Iterator[str]:
+        return _left_behind(pod)
 
     def describe(self, words: Wording) -> str:
         return f"let the node affinity of {words.workload} accept {self.key}={self.value} too"
@@ -552,8 +552,12 @@ class ChangeHostPort(PodEdit):
         numbers = few_names([str(edit.new_port) for edit in (self, *others)])
         return f"give {words.workload} other host ports, such as {numbers}"
 
+    @property
+    def drawback(self) -> str:
+        return "its clients must use the new port"
+
     def rows(self, words: Wording) -> Iterator[Row]:
-        yield Row(Label.HARM, "its clients must use the new port")
+        yield from super().rows(words)
         if words.pod.spec.host_network:
             yield Row(Label.NOTE, "with hostNetwork, also set the port in its program and probes")
 

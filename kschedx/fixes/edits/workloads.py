@@ -84,8 +84,8 @@ class ChangeStrategy(Edit):
     def describe(self, words: Wording) -> str:
         return self.change.action
 
-    def rows(self, words: Wording) -> Iterator[Row]:
-        return (Row(Label.HARM, drawback) for drawback in self.change.drawbacks)
+    def drawbacks(self, pod: Pod) -> Iterator[str]:
+        return iter(self.change.drawbacks)
 
     def apply_to_workload(self, workload: W) -> W:
         return apply_patch(workload, self.change.patch)

@@ -7,6 +7,7 @@ from typing import Final
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.render.html.markup import Markup, concatenate, tag
 from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
+from kschedx.rows.effects import HEADINGS, EffectTable
 from kschedx.rows.row import Label, Row, Usage
 
 _DETAIL: Final = "detail"
@@ -29,6 +30,7 @@ def render_card(card: Card, *, level: int = 1, excerpt: str = "", source: str = 
         tag(f"h{level}", card.verdict, class_=f"verdict {card.tone}"),
         excerpt,
         render_rows(card.rows),
+        _table(card.table),
         "" if card.entries_heading else entries,
         _timeline(card.timeline),
         tag("p", card.outlook) if card.outlook else "",
@@ -91,6 +93,23 @@ def _commands(lines: Sequence[str]) -> Markup:
     *first, last = "\n".join(lines).split("\n")  # a last line feed would run a pasted command
     spans = (tag("span", line) for line in (*(f"{line}\n" for line in first), last))
     return tag("div", button, tag("pre", tag("code", *spans)), class_="commands")
+
+
+def _table(table: EffectTable) -> Markup:
+    if not table.lines:
+        return Markup()
+    head = tag("tr", *(tag("th", text.capitalize(), scope="col") for text in (*HEADINGS, "why")))
+    lines = (
+        tag(
+            "tr",
+            *(tag("td", text) for text in (*line.cells, line.note)),
+            class_=_classes("waits" if line.is_serious else "", is_detail=line.is_detail),
+        )
+        for line in table.lines
+    )
+    rest = tag("p", table.rest, class_=_SHORT) if table.rest else ""
+    whole = tag("table", tag("thead", head), tag("tbody", *lines))
+    return tag("div", whole, rest, class_=_classes("effects wide", is_detail=table.is_detail))
 
 
 def _entries(entries: Sequence[Entry], more: str) -> Markup:

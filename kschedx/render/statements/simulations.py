@@ -1,9 +1,8 @@
 """The statements on rollouts, drains and node upgrades."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.base.record import replace
-from kschedx.base.words import format_count
 from kschedx.render.statements.statement import (
     BriefStatement,
     fallback,
@@ -19,13 +18,16 @@ from kschedx.reports.cards.upgrade import rollout_card, rollout_list_card
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.report import is_warning
 from kschedx.reports.upgrade import RolloutList, RolloutReport
+from kschedx.rows.effects import effect_sentence
 from kschedx.rows.row import Label, Row
+from kschedx.simulate.effect import Effect
 
 
 def of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
     """Yield the card of several rollouts, with a statement for each of them."""
     card = rollout_list_card(report)
     yield from (of_row("note", row, "/warnings") for row in visible(card.rows))
+    yield from of_effects(report.effects, serious=True)
     for index, rollout in enumerate(report.rollouts):
         text = ": ".join(filter(None, (str(rollout.workload), rollout.message)))
         yield BriefStatement(rollout.outcome, text, f"/rollouts/{index}")
@@ -37,7 +39,7 @@ def of_rollouts(report: RolloutList) -> Iterator[BriefStatement]:
 
 def of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
     """Yield the card of a rollout, how it ends, and what the simulation assumes."""
-    yield from _of_card(rollout_card(report), report.outcome)
+    yield from _of_card(rollout_card(report), report.outcome, report.effects)
     yield BriefStatement("note", report.title, "/change")
     yield from of_texts("at-the-end", report.ending, "/worst")
     for index, failed in enumerate(report.failed_edits):
@@ -51,31 +53,35 @@ def of_rollout(report: RolloutReport) -> Iterator[BriefStatement]:
 
 def of_drain(report: DrainReport) -> Iterator[BriefStatement]:
     """Yield the card of a drain, its effect on each workload, and what the simulation assumes."""
-    yield from _of_card(drain_card(report, details=True), report.outcome)
+    yield from _of_card(drain_card(report, details=True), report.outcome, report.effects)
     yield from of_texts("held-by", report.worst.held_by, "/worst/blocked")
-    for index, each in enumerate(report.worst.workloads):
-        if min(each.lowest, each.after) < each.before:
-            after = f"It ends with {each.after}." if each.recreated else "The end is not checked."
-            before = format_count(each.before, "Ready pod")
-            text = f"{each.workload} has {before} before, and {each.lowest} at worst. {after}"
-            text = f"{text} The reason is: {each.reason}." if each.reason else text
-            yield BriefStatement("fewer-ready-pods", text, f"/worst/workloads/{index}")
     yield from of_texts("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search.message, "/search")
 
 
-def _of_card(card: Card, outcome: str) -> Iterator[BriefStatement]:
+def of_effects(
+    effects: Sequence[Effect], *, serious: bool, at: str = ""
+) -> Iterator[BriefStatement]:
+    """Yield a statement for each workload that loses pods, the worst first."""
+    for index, each in enumerate(effects):
+        if each.is_serious == serious and (each.dips or each.disruptions):
+            yield BriefStatement("fewer-ready-pods", effect_sentence(each), f"{at}/effects/{index}")
+
+
+def _of_card(card: Card, outcome: str, effects: Sequence[Effect]) -> Iterator[BriefStatement]:
     """Yield the card of one simulation. At least one statement has the `outcome` as its code."""
     for row in visible(card.rows):
         if is_warning(row):
             yield of_row("note", row, "/warnings")
         else:
             yield of_row(outcome, row, "/worst/timeline")
+    yield from of_effects(effects, serious=True)
     moments = (f"At {moment.time}, {moment.text}" for moment in card.timeline)
     yield from of_texts(outcome, moments, "/worst/timeline")
     yield fallback(BriefStatement(outcome, f"The outcome is: {outcome}", "/worst/timeline"))
     yield from of_outlook(outcome, card, "/outlook")
     yield from of_fixes(card.what_to_do, "", "fixes")
+    yield from of_effects(effects, serious=False)
     yield from _hidden_warnings(card.rows)
 
 

@@ -11,6 +11,7 @@ from kschedx.fixes.fix import Fix
 from kschedx.render.text.page import PIPE_WIDTH, Page, Style
 from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, WhatToDo
 from kschedx.reports.settled import Settled
+from kschedx.rows.effects import HEADINGS, EffectTable
 from kschedx.rows.row import Label, Row, Usage
 
 _MAX_LINES: Final = 36
@@ -40,8 +41,11 @@ def render_beginning(card: Card, settled: Settled, style: Style) -> str:
     """Render the first lines of `render_card`, up to the part that is settled."""
     rows = card.rows if settled >= Settled.ROWS else ()
     outlook = card.outlook if settled >= Settled.OUTLOOK else ""
+    table = card.table if settled >= Settled.ROWS else EffectTable()
     page = Page(style)
-    write_card(page, Card(verdict=card.verdict, tone=card.tone, rows=rows, outlook=outlook))
+    write_card(
+        page, Card(verdict=card.verdict, tone=card.tone, rows=rows, table=table, outlook=outlook)
+    )
     return page.text()
 
 
@@ -70,6 +74,7 @@ def write_below_verdict(page: Page, card: Card) -> None:
     if rows := _visible(card.rows, page):
         page.gap()
         write_card_rows(page, rows, indent=2)
+    _write_table(page, card.table)
     if card.entries and not card.entries_heading:
         page.gap()
         _write_entries(page, card.entries, card.more_entries)
@@ -119,6 +124,34 @@ def _verbatim(line: str, row: Row, page: Page) -> tuple[str, str]:
 def _bar(usage: Usage) -> str:
     free = _BAR_WIDTH * max(0, usage.total - usage.used) // max(1, usage.total)
     return f"{'█' * (_BAR_WIDTH - free)}{'░' * free}"
+
+
+def _write_table(page: Page, table: EffectTable) -> None:
+    """Write the effects in columns. A note that does not fit beside them gets the next line."""
+    lines = [line for line in table.lines if page.style.details or not line.is_detail]
+    if not lines:
+        return
+    widths = [
+        max(map(len, column)) for column in zip(HEADINGS, *(e.cells for e in lines), strict=True)
+    ]
+
+    def aligned(cells: Sequence[str]) -> str:
+        return "  ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
+
+    page.gap()
+    page.write_parts((aligned(HEADINGS).rstrip(), "quiet"), indent=2)
+    widths[-1] = max(len(line.cells[-1]) for line in lines) + 2
+    for line in lines:
+        figures = aligned(line.cells)
+        fits = 2 + len(figures) + 2 + len(line.note) <= page.style.width
+        style = "waits" if line.is_serious else ""
+        if line.note and fits:
+            page.write_parts((figures, style), (f"  {line.note}", ""), indent=2)
+        else:
+            page.write_parts((figures.rstrip(), style), indent=2)
+            page.prose(line.note, indent=4)
+    if not page.style.details:
+        page.prose(table.rest, indent=2)
 
 
 def _write_entries(page: Page, entries: Sequence[Entry], more: str) -> None:

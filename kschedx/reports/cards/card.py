@@ -6,6 +6,7 @@ from typing import Final
 
 from kschedx.base.record import Record
 from kschedx.fixes.fix import Fix, Fixes
+from kschedx.rows.effects import EffectTable
 from kschedx.rows.row import Row
 
 MAX_SHOWN_FIXES: Final = 3
@@ -75,6 +76,7 @@ class Card(Record, kw_only=True):
     """One or two sentences that name the workload and the deepest cause."""
     tone: Tone = Tone.WRONG
     rows: tuple[Row, ...] = ()
+    table: EffectTable = EffectTable()
     entries: tuple[Entry, ...] = ()
     more_entries: str = ""
     """Words such as "and 3 more reasons", if `entries` leaves some out."""

@@ -4,6 +4,7 @@ from kschedx.fixes.fix import Fixes
 from kschedx.reports.cards.card import Card, WhatToDo
 from kschedx.reports.cards.simulation import tone_of
 from kschedx.reports.drain import DrainReport
+from kschedx.rows.effects import table_of
 
 
 def drain_card(report: DrainReport, *, details: bool = False) -> Card:
@@ -16,6 +17,7 @@ def drain_card(report: DrainReport, *, details: bool = False) -> Card:
         verdict=report.message,
         tone=tone_of(report.verdict),
         rows=report.rows,
+        table=table_of(report.effects),
         outlook=report.outlook,
         what_to_do=WhatToDo(fixes, heading, is_needed=report.searched),
         basis=(report.footer, *report.limits),

@@ -12,8 +12,10 @@ from kschedx.fixes.fix import Fixes
 from kschedx.reports.cards.card import Card, Entry, Moment, NextQuestion, Tone, WhatToDo
 from kschedx.reports.cards.simulation import tone_of
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
+from kschedx.rows.effects import table_of
 from kschedx.rows.row import Label, Row, in_label_order
 from kschedx.scenarios.rollout.report import RolloutOutcome
+from kschedx.simulate.effect import harmed_in
 
 _MAX_ENTRIES: Final = 8
 
@@ -30,6 +32,7 @@ def rollout_card(report: RolloutReport) -> Card:
         verdict=report.message,
         tone=Tone.WAITS if report.outcome is RolloutOutcome.HELD else tone_of(report.verdict),
         rows=in_label_order(rows),
+        table=table_of(report.effects),
         timeline=tuple(moments),
         outlook=report.outlook,
         what_to_do=to_do,
@@ -67,6 +70,7 @@ def rollout_list_card(report: RolloutList, *, details: bool = False) -> Card:
         verdict=report.message,
         tone=Tone.WAITS if report.outcome is RolloutOutcome.HELD else tone_of(report.verdict),
         rows=report.shown_rows,
+        table=table_of(report.effects if report.together else harmed_in(report.effects)),
         entries=tuple(entries),
         more_entries=f"Not listed, with a cause or harm: {more}" if more else "",
         outlook=" ".join((*report.story, *_with_one_more_node(report))),

@@ -15,6 +15,7 @@ from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.scenarios.drain.report import DrainRun
 from kschedx.scenarios.drain.risks import Blockers, never_leaves
 from kschedx.scenarios.pods import name_pods
+from kschedx.simulate.effect import worst_first
 from kschedx.simulate.end_state import EndState, with_moves
 from kschedx.simulate.initial_state import InitialState
 from kschedx.simulate.live_pod import LivePod
@@ -34,16 +35,15 @@ def end_state_beyond_blockers(run: DrainRun, blockers: Blockers | None) -> Drain
     initial, later = blockers.stuck.world.initial, describe(blockers.unblocked).end_state
     keys = set(filter(initial.covered_keys, blockers.pods))
     pods = (live for key in keys for live in initial.covered_pods(key))
-    covered = {str(initial.store.workload_of(live)) for live in pods}
+    covered = {initial.store.workload_of(live) for live in pods}
     has_room = all(never_leaves(blockers.stuck, each) for each in blockers.pods.values())
-    workloads = {each.workload: each for each in run.end_state.workloads}
-    for each in later.workloads:
-        is_sure = has_room or each.ready_after >= each.ready_before
-        if is_sure and str(each.workload) not in covered:
-            both = workloads.get(each.workload, each), each
-            workloads[each.workload] = min(both, key=lambda o: (o.ready_after, o.lowest_ready))
+    effects = {each.owner: each for each in run.end_state.effects}
+    for each in later.effects:
+        if (has_room or not each.is_short) and each.owner not in covered:
+            both = effects.get(each.owner, each), each
+            effects[each.owner] = min(both, key=lambda e: (e.after.min, e.lowest.min))
     lost_data = tuple(dict.fromkeys((*run.end_state.lost_data, *later.lost_data)))
-    return replace(run.end_state, workloads=tuple(workloads.values()), lost_data=lost_data)
+    return replace(run.end_state, effects=worst_first(effects.values()), lost_data=lost_data)
 
 
 def outcome_of(
@@ -55,8 +55,10 @@ def outcome_of(
 ) -> Outcome:
     """Return the outcome of a drain with some edits, as that of the workload of one pod."""
     owner = before.store.workload_of(live) or Owner.of(live.pod)
-    outcome = EndState(simulated.world, owner, before, simulated.anyway).outcome()
-    return with_moves(replace(outcome, drain=end_state, assumptions=()), moved_pods(edits), before)
+    reader = simulated.result.reader_since(before)
+    outcome = EndState(simulated.world, owner, before, reader).outcome()
+    outcome = replace(outcome, drain=end_state, assumptions=(), effects=end_state.effects)
+    return with_moves(outcome, moved_pods(edits), before)
 
 
 def long_grace_period(

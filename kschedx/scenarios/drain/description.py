@@ -14,6 +14,7 @@ from kschedx.cluster.clock import Seconds
 from kschedx.cluster.missing_facts import unseen_pods
 from kschedx.cluster.operators import operator_of
 from kschedx.cluster.ownership import KRUISE_DAEMON_SET, Owner, is_one_per_node
+from kschedx.engine.causes.simulation import Unknown
 from kschedx.engine.decision import format_rejection
 from kschedx.explain.autoscaling.simulated import not_checked_in
 from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
@@ -29,12 +30,12 @@ from kschedx.scenarios.drain.report import (
 )
 from kschedx.scenarios.summary import victims_of
 from kschedx.simulate.controllers.disruption import covered_pods, uncountable_pods
+from kschedx.simulate.effect_reader import why_not_simulated
 from kschedx.simulate.end_state import EndState
 from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.outcome import DrainEndState, Outcome
 from kschedx.simulate.scheduling import why_pending
-from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 _REFUSED: Final = {
     BlockReason.NO_CONTROLLER: "no controller would recreate it",
@@ -66,11 +67,6 @@ def describe(simulated: SimulatedMaintenance) -> DrainRun:
     return _Description(simulated).run()
 
 
-def _why_not_simulated(owner: Owner) -> str:
-    missing = "was not found" if owner.kind in WORKLOADS_BY_NAME else "is not simulated"
-    return f"{owner} {missing}"
-
-
 class _Description:
     def __init__(self, simulated: SimulatedMaintenance) -> None:
         self.simulated = simulated
@@ -93,7 +89,7 @@ class _Description:
         return DrainRun(
             outcome=outcome,
             end_state=self._end_state(completes=outcome is DrainOutcome.COMPLETES),
-            preemption=EndState(world, nobody, world.initial, simulated.anyway).outcome(),
+            preemption=EndState(world, nobody, world.initial, simulated.result.reader).outcome(),
             stopped_at=simulated.stopped_at,
             nodes=nodes,
             blocked=tuple(
@@ -124,6 +120,7 @@ class _Description:
             max((step.at for step in simulated.steps), default=0),
             () if plan.replacement else plan.nodes,
             tuple(self._outcomes()),
+            simulated.effects,
             tuple(live.key for live in old if simulated.operators.has_local_data(live)),
             lost_claims(simulated),
         )
@@ -168,7 +165,7 @@ class _Description:
         for event in self.world.events:
             owner = event.workload
             if event.code == "deleted" and owner is not None and not self.world.simulates(owner):
-                missing.update(dict.fromkeys(index.of(event.pod.pod), _why_not_simulated(owner)))
+                missing.update(dict.fromkeys(index.of(event.pod.pod), why_not_simulated(owner)))
         for key, why in not_checked_in(self.world).items():
             if key in self.world.store.pods:
                 pod = self.world.store.pods[key].pod
@@ -260,9 +257,9 @@ class _Description:
         if is_one_per_node(live.pod) and owner is not None and owner.kind != KRUISE_DAEMON_SET:
             return None
         if owner is not None and not self.world.simulates(owner):
-            self.not_simulated[owner] = _why_not_simulated(owner)
+            self.not_simulated[owner] = why_not_simulated(owner)
         if owner is None and (operator := operator_of(live.pod)):  # as OLM owns its catalogs' pods
-            self.not_simulated[Owner.of(live.pod)] = f"{operator} may recreate pod {live.key}"
+            self.not_simulated[Owner.of(live.pod)] = Unknown.MAY_RECREATE.of(operator, live.key)
         return owner or Owner.of(live.pod)
 
     def _outcomes(self) -> list[Outcome]:
@@ -282,7 +279,8 @@ class _Description:
 
     def _outcome_of(self, workload: Owner, events: list[SimulationEvent]) -> Outcome:
         world = self.world
-        outcome = EndState(world, workload, world.initial, self.simulated.anyway, events).outcome()
+        reader = self.simulated.result.reader
+        outcome = EndState(world, workload, world.initial, reader, events).outcome()
         pending = [live.key for live in self._left_pending if self._workload(live) == workload]
         doubt = next(filter(None, map(not_checked_in(world).get, reversed(pending))), "")
         not_checked = doubt or self.not_simulated.get(workload, "")

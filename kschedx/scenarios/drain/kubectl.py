@@ -17,7 +17,7 @@ from kschedx.api.selectors import EVERYTHING, Selector
 from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds, grace_period
 from kschedx.simulate import nodes
-from kschedx.simulate.events import CLIENT
+from kschedx.simulate.events import CLIENT, Disruption
 from kschedx.simulate.eviction import (
     CONFLICT_SECONDS,
     NOT_COUNTED_SECONDS,
@@ -264,7 +264,9 @@ class _NodeDrain:
         leaving.live = live
         grace = self._options.grace_period_seconds
         if self._options.disable_eviction:
-            world.delete(live.key, why="deleted by kubectl", grace_seconds=grace)
+            world.delete(
+                live.key, why="deleted by kubectl", by=Disruption.DELETED, grace_seconds=grace
+            )
             leaving.evicted_at = now
             return
         eviction = self._api.evict(live, grace)

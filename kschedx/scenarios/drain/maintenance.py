@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Hashable, Iterable, Sequence
-from typing import Final
+from typing import Final, cast
 
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
@@ -32,14 +32,18 @@ from kschedx.scenarios.drain.kubectl import (
 from kschedx.scenarios.drain.operators.operators import Operators
 from kschedx.simulate import nodes
 from kschedx.simulate.autoscaler import mark_unknown_scale_ups
+from kschedx.simulate.change import Change, EvictByTaints, Step
+from kschedx.simulate.conditions import Conditions
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.disruption import covered_pods
+from kschedx.simulate.effect import Effect, worst_first
 from kschedx.simulate.events import CLIENT, SimulationEvent
 from kschedx.simulate.eviction import EvictionApi
 from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.other_pods import Anyway, doubt_if_they_matter, set_aside_undecided
+from kschedx.simulate.run import Result, run
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.simulate.world import World
@@ -129,22 +133,45 @@ class Maintenance(Record):
 
         Without `choices`, the order that is most likely to fail is used.
         """
-        choices = choices or Choices()
-        run = _Run(self, choices, on_progress)
-        run.run()
-        run.world.doubt_new_pods(
-            event.workload for event in run.world.events if event.code == "ready"
+        initial = self.control_plane.initial_state(self.snapshot)
+        pods = initial.store.pods.on_nodes(set(self.nodes))
+        drain = Drain(self, on_progress)
+        change = Change(
+            (drain,),
+            watched=frozenset(filter(None, map(initial.store.workload_of, pods))),
+            conditions=Conditions(
+                self.timing,
+                recovery=self.recovery,
+                never_ready=is_bound_to_fail,
+                taken_by_undecided=self.taken_by_undecided,
+            ),
         )
-        set_aside_undecided(run.world)
-        return SimulatedMaintenance(
-            self,
-            choices,
-            run.world,
-            tuple(run.drained),
-            tuple(run.steps),
-            run.operators,
-            run.unfinished,
-        )
+        result = run(self.control_plane, self.snapshot, change, choices)
+        return SimulatedMaintenance.of(self, result, cast("DrainEnd", result.ends[0]))
+
+
+def is_bound_to_fail(world: World, live: LivePod) -> bool:
+    """Return whether a new pod is of a revision that has long had no Ready pod."""
+    return world.initial.unready.is_bound_to_fail(live)
+
+
+class Drain(Step):
+    """Drain nodes, replace them in an upgrade, and wait until the last new pods have started."""
+
+    plan: Maintenance
+    on_progress: OnProgress = no_progress
+
+    def perform(self, simulation: Simulation) -> DrainEnd:
+        return _Drainer(self.plan, simulation, self.on_progress).drain()
+
+
+class DrainEnd(Record):
+    """How the step `Drain` has ended. `SimulatedMaintenance` explains the fields."""
+
+    drained: tuple[DrainedNode, ...]
+    steps: tuple[NodeStep, ...]
+    operators: Operators
+    unfinished: frozenset[Owner]
 
 
 class NodeStep(Record):
@@ -166,9 +193,7 @@ class SimulatedMaintenance(Record, dict=True):
     """The final state of a drain or upgrade that was simulated in one order of events."""
 
     maintenance: Maintenance
-    choices: Choices
-    world: World
-    """The final state of the cluster, which must not be changed any more."""
+    result: Result
     drained: tuple[DrainedNode, ...]
     """The result of each node's drain, in the order in which the drains ended."""
     steps: tuple[NodeStep, ...]
@@ -176,15 +201,42 @@ class SimulatedMaintenance(Record, dict=True):
     unfinished: frozenset[Owner]
     """The workloads of `Maintenance.first` that lack a Ready pod when the drain begins."""
 
-    @cached_property
+    @classmethod
+    def of(cls, plan: Maintenance, result: Result, end: DrainEnd) -> SimulatedMaintenance:
+        world = result.world
+        world.doubt_new_pods(event.workload for event in world.events if event.code == "ready")
+        set_aside_undecided(world)
+        return cls(plan, result, end.drained, end.steps, end.operators, end.unfinished)
+
+    @property
+    def world(self) -> World:
+        """The final state of the cluster, which must not be changed any more."""
+        return self.result.world
+
+    @property
+    def choices(self) -> Choices:
+        return self.world.choices
+
+    @property
     def anyway(self) -> Anyway:
-        """The preemptions that would also happen without the drain."""
-        return Anyway.of(self.world)
+        return self.result.anyway
+
+    @property
+    def own_events(self) -> Sequence[SimulationEvent]:
+        return self.result.own_events
 
     @cached_property
-    def own_events(self) -> Sequence[SimulationEvent]:
-        """The events that would not happen without the drain."""
-        return self.anyway.leave_out(self.world.events)
+    def effects(self) -> tuple[Effect, ...]:
+        """The effects on workloads. A storage cluster's budgets allow a part of it to be down."""
+        plan, effects = self.maintenance, self.result.effects
+        deleted = (event for event in self.world.events if event.code == "deleted")
+        spared = {event.workload for event in deleted if self.operators.sparing(event.pod)}
+        if plan.options.disable_eviction or not spared:
+            return effects
+        return worst_first(
+            replace(e, is_routine=e.owner in spared and not (plan.replacement and e.is_short))
+            for e in effects
+        )
 
     @property
     def left_pending(self) -> list[LivePod]:
@@ -308,14 +360,13 @@ class SimulatedMaintenance(Record, dict=True):
         return self.world.settled and not self.stopped_at
 
 
-class _Run:
-    def __init__(self, maintenance: Maintenance, choices: Choices, on_progress: OnProgress) -> None:
+class _Drainer:
+    def __init__(
+        self, maintenance: Maintenance, simulation: Simulation, on_progress: OnProgress
+    ) -> None:
         self._plan = maintenance
         self._on_progress = on_progress
-        self.world = World(
-            maintenance.control_plane, maintenance.snapshot, maintenance.timing, choices=choices
-        )
-        self.simulation = Simulation(self.world)
+        self.simulation, self.world = simulation, simulation.world
         self._api = EvictionApi(self.world)
         self.drained: list[DrainedNode] = []
         self.steps: list[NodeStep] = []
@@ -329,15 +380,10 @@ class _Run:
         )
         self.operators = Operators(self.simulation, self._pods)
 
-    def run(self) -> None:
-        """Drain the nodes, replace them in an upgrade, and run until the cluster is idle."""
-        self.world.never_ready = self.world.initial.unready.is_bound_to_fail
-        self.world.recovery = self._plan.recovery
-        self.world.taken_by_undecided = self._plan.taken_by_undecided
+    def drain(self) -> DrainEnd:
         self.world.watched.update(filter(None, map(self.world.store.workload_of, self._pods)))
-        self.simulation.start()
         if self._plan.after_taint_evictions:
-            self.simulation.evict_by_taints()
+            EvictByTaints().perform(self.simulation)
         if self._plan.first:
             if self._plan.replacement is None:
                 self._cordon_all()
@@ -355,6 +401,7 @@ class _Run:
             k for k, p in pods.objects().items() if p.metadata.uid.startswith(SIMULATED_UID_PREFIX)
         )
         mark_unknown_scale_ups(self.world, map(pods.__getitem__, new))
+        return DrainEnd(tuple(self.drained), tuple(self.steps), self.operators, self.unfinished)
 
     def _is_short(self, item: Workload) -> bool:
         pods = [live for live in self.world.store.pods_of_workload(Owner.of(item)) if live.active]

@@ -9,8 +9,9 @@ from kschedx.base.words import agree, join_names
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.scenarios.summary import Summary
+from kschedx.simulate.effect import BARE_POD
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.outcome import BARE_POD, DrainEndState, Outcome, StopCode
+from kschedx.simulate.outcome import DrainEndState, Outcome, StopCode
 
 
 class DrainOutcome(StrEnum):

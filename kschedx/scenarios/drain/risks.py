@@ -18,6 +18,7 @@ from kschedx.scenarios.drain.description import describe
 from kschedx.scenarios.drain.kubectl import (
     NEEDED_OPTION,
     BlockReason,
+    DrainedNode,
     UnevictedPod,
     is_skipped,
 )
@@ -53,9 +54,9 @@ def deciding_runs(
     explored: Exploration[SimulatedMaintenance], on_progress: OnProgress
 ) -> DecidingRuns:
     """Return the worst run of a drain, and a run that shows that its failure is not certain."""
-    worst, plan = explored.worst, explored.worst.maintenance
-    if worst.succeeds != explored.best.succeeds:
-        return DecidingRuns(worst, explored.best, (_TIMING_RISK,))
+    if explored.worst.succeeds != explored.best.succeeds:
+        return DecidingRuns(explored.worst, explored.best, (_TIMING_RISK,))
+    worst, plan = with_tested_timeout(explored.worst), explored.worst.maintenance
     others = []
     variants = *_other_surge_zones(plan), *_other_node_orders(worst), *_after_taints(worst)
     for variant, clause in variants:
@@ -77,6 +78,26 @@ def deciding_runs(
     return DecidingRuns(best, earlier=None if same else worst)
 
 
+def with_tested_timeout(run: SimulatedMaintenance) -> SimulatedMaintenance:
+    """Blame the timeout only for the nodes that a drain without it would empty."""
+    if not any(
+        node.out_of_time and any(each.budgets for each in node.blocked) for node in run.drained
+    ):
+        return run
+    plan = run.maintenance
+    patient = replace(plan, options=replace(plan.options, timeout_seconds=0))
+    if plan.replacement is not None:
+        patient = replace(patient, replacement=replace(plan.replacement, by_force=False))
+    stuck = {n.node: n for n in patient.simulate(run.choices.repeat()).drained if not n.drained}
+
+    def tested(node: DrainedNode) -> DrainedNode:
+        budgets = {each.budgets for each in stuck[node.node].blocked} if node.node in stuck else ()
+        lasting = tuple(each for each in node.blocked if each.budgets and each.budgets in budgets)
+        return replace(node, blocked=lasting, out_of_time=False) if lasting else node
+
+    return replace(run, drained=tuple(tested(n) if n.out_of_time else n for n in run.drained))
+
+
 def _best_case(run: SimulatedMaintenance, on_progress: OnProgress) -> SimulatedMaintenance:
     """Simulate the drain again without the pessimistic assumptions that block it."""
     for _ in range(_MAX_ROUNDS):
@@ -86,7 +107,7 @@ def _best_case(run: SimulatedMaintenance, on_progress: OnProgress) -> SimulatedM
             or (plan := _without_assumed_obstacle(run)) is None
         ):
             break
-        run = plan.simulate(on_progress=on_progress)
+        run = with_tested_timeout(plan.simulate(on_progress=on_progress))
     return run
 
 
@@ -113,7 +134,8 @@ def without_force(run: SimulatedMaintenance, on_progress: OnProgress) -> Simulat
     """Return the same upgrade, but ended at the first node that would be removed by force."""
     assert run.maintenance.replacement is not None
     patient = replace(run.maintenance.replacement, by_force=False)
-    return replace(run.maintenance, replacement=patient).simulate(run.choices.repeat(), on_progress)
+    plan = replace(run.maintenance, replacement=patient)
+    return with_tested_timeout(plan.simulate(run.choices.repeat(), on_progress))
 
 
 def _other_surge_zones(plan: Maintenance) -> Iterator[tuple[Maintenance, str]]:

@@ -4,13 +4,15 @@ from collections.abc import Iterator
 from typing import Final
 
 from kschedx.api.pod import Pod
+from kschedx.api.quantity import CPU
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.base.words import agree, few_names, format_count, join_all, noun_and_names
+from kschedx.base.words import agree, as_sentence, few_names, format_count, join_all, noun_and_names
 from kschedx.cluster.clock import format_duration
 from kschedx.cluster.missing_facts import unseen_pods
-from kschedx.fixes.drain_rows import DrainHarm
+from kschedx.cluster.ownership import is_one_per_node
+from kschedx.fixes import drain_rows
 from kschedx.fixes.edits.edit import Wording
-from kschedx.fixes.harm_rows import eviction_rows
+from kschedx.rows.effects import dip_clause, has_table, outage_clause
 from kschedx.rows.row import Label, Row
 from kschedx.rows.workloads import UNSEEN_PODS
 from kschedx.scenarios.drain import side_effects
@@ -22,14 +24,17 @@ from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
 from kschedx.scenarios.drain.report import DrainOutcome, DrainRun, DrainSummary
 from kschedx.scenarios.drain.risks import Blockers
 from kschedx.scenarios.drain.webhooks import webhook_names
+from kschedx.scenarios.margin import duration_sentence, room_rows
 from kschedx.scenarios.summary import (
     ENDLESS,
-    new_victim_rows,
+    bystander_harm,
     preemption_harm,
+    preemption_rows,
     undecided,
     webhook_rows,
 )
-from kschedx.simulate.outcome import BARE_POD, DrainEndState, LastingLoss, Outcome
+from kschedx.simulate.effect import BARE_POD, Effect, harmed_in, worse_than
+from kschedx.simulate.outcome import DrainEndState
 
 _MAX_BUDGETS: Final = 8
 """Maximum number of further blocking budgets that are named. Each needs a change by its owner."""
@@ -43,7 +48,9 @@ class DrainSummarizer(Record, dict=True):
     outcome: DrainOutcome
     """The verdict over all orders of events."""
     end_state: DrainEndState
-    """The harm to show: that of `run`, and what the drain does beyond the node where it stops."""
+    """The harm of `run`, and what the drain does beyond the node where it stops."""
+    effects: tuple[Effect, ...]
+    """The effects up to that node, over all orders of events."""
     blockers: Blockers | None = None
     """What stops the drain; None if nothing does."""
 
@@ -58,14 +65,11 @@ class DrainSummarizer(Record, dict=True):
         else:
             summary = self._completes()
         if self.outcome.finding or self.outcome is DrainOutcome.NOT_CHECKED:
-            so_far = {each.workload for each in run.end_state.workloads if not each.ready_after}
-            losses = (each for each in self.harmed if each.workload in so_far)
-            is_sure = self.outcome is DrainOutcome.STUCK
-            summary = summary.with_outage(losses, self._words, is_sure=is_sure)
+            outage = outage_clause(self.effects, is_sure=self.outcome is DrainOutcome.STUCK)
+            summary = replace(summary, outage=outage)
         return summary.with_rows(
             *self._why_lost(summary),
-            *eviction_rows(run.preemption, self._words, Label.PREEMPTION),
-            *new_victim_rows(simulated.own_events, simulated.world),
+            *preemption_rows(self.effects, run.preemption, self._words),
             *webhook_rows(simulated.world),
             *self._usual_harm(),
             *self._further_rows(),
@@ -123,27 +127,46 @@ class DrainSummarizer(Record, dict=True):
 
     def _completes(self) -> DrainSummary:
         """Lead with the worst harm. If that is only a Pending pod, say why it waits."""
-        summary, losing = DrainSummary(outlook=" ".join(self._progress())), self.run.losing
-        if len(self._serious_harm) == len(losing) == 1 and losing[0].after and losing[0].pending:
-            live = self.simulated.world.store.pods[losing[0].pending[0]]
+        summary, harmed = DrainSummary(outlook=" ".join(self._progress())), harmed_in(self.effects)
+        waiting = [each for each in self.run.losing if each.pending]
+        if len(self._serious_harm) == len(harmed) == len(waiting) == 1 and not harmed[0].ends_down:
+            live = self.simulated.world.store.pods[waiting[0].pending[0]]
             found = why_pending(self.simulated, live)
             cause = f"{found.symptom}: {found.cause}"
             summary = replace(summary, cause=cause, rows=found.rows, pending=live)
-        return summary.with_harm(*self._serious_harm)
+        return summary.with_harm(*self._serious_harm).with_rows(*self._room())
+
+    def _room(self) -> Iterator[Row]:
+        """Yield the room that is left for the largest pod that has moved, if no pod lacks any."""
+        world = self.simulated.world
+        if any(each.is_short or each.unplaced for each in self.effects):
+            return
+        bound = (
+            world.store.pods.get(e.pod.key) for e in self.simulated.own_events if e.code == "bound"
+        )
+        moved = (live for live in bound if live and live.active and not is_one_per_node(live.pod))
+        new = (live for live in moved if self.simulated.is_new(live))
+        if live := max(new, key=lambda each: each.view.requests.get(CPU, 0), default=None):
+            like = f" like the largest that moves, of {world.store.workload_of(live)}"
+            yield from room_rows(world, live, like)
 
     def _progress(self) -> Iterator[str]:
         run = self.run
         moved = sum(node.left for node in run.nodes)
         evicts = f"It evicts {format_count(moved, 'pod')}"
-        if moved and (run.losing or run.unknown):
+        if moved and any(each.is_short for each in self.effects):
             yield f"{evicts}."
         elif moved:
             yield f"{evicts}, and no workload ends with fewer Ready pods."
         elif not any(node.abandoned for node in self.simulated.drained):
             yield "There is no pod to evict."
+        if not has_table(self.effects) and (dip := dip_clause(self.effects)):
+            yield as_sentence(dip)
         if budgets := [each.budget for each in run.budgets]:
             names = noun_and_names("PodDisruptionBudget", budgets)
             yield f"{names} only {agree(len(budgets), 'delays', 'delay')} it."
+        if not any(long_grace_period(self.simulated, run)):
+            yield from filter(None, [duration_sentence(run.seconds)])
 
     def _stuck(self, blockers: Blockers) -> DrainSummary:
         stuck, further = blockers.stuck, blockers.with_options
@@ -164,7 +187,11 @@ class DrainSummarizer(Record, dict=True):
     def _all_come_back(self) -> bool:
         """Whether the drain evicts pods, and each is known to be replaced on some node."""
         run, outcomes = self.run, self.end_state.workloads
-        if run.losing or run.unknown or run.preempted or not any(node.left for node in run.nodes):
+        if (
+            any(e.is_short for e in self.effects)
+            or run.preempted
+            or not any(node.left for node in run.nodes)
+        ):
             return False
         return not any(e.pending or e.not_checked or e.workload.kind == BARE_POD for e in outcomes)
 
@@ -228,70 +255,36 @@ class DrainSummarizer(Record, dict=True):
     # Harm
 
     @cached_property
-    def _spared(self) -> dict[Outcome, str]:
+    def _spared(self) -> dict[Effect, str]:
         """The workloads that a storage cluster's own budgets allow to be down, with its name."""
-        simulated, plan = self.simulated, self.simulated.maintenance
+        simulated = self.simulated
         deleted = (event for event in simulated.world.events if event.code == "deleted")
-        owners = {str(e.workload): simulated.operators.sparing(e.pod) for e in deleted}
-        return {
-            each: str(owner)
-            for each in (() if plan.options.disable_eviction else self.end_state.workloads)
-            if (owner := owners.get(str(each.workload)))
-            if plan.replacement is None or each.ready_after >= each.ready_before
-        }
-
-    @cached_property
-    def harmed(self) -> tuple[LastingLoss, ...]:
-        """The workloads that are known to end with fewer Ready pods, the worst first."""
-        losses = (
-            LastingLoss(each.workload, each.ready_before, each.ready_after)
-            for each in self.end_state.workloads
-            if each.ready_after < each.ready_before
-            if not each.not_checked and each not in self._spared
-        )
-        return tuple(sorted(losses, key=lambda each: (each.after, each.workload)))
-
-    @cached_property
-    def _harm(self) -> DrainHarm:
-        """The harm, but for spared workloads and for losses that the Preemption rows have."""
-        pending = {each.workload: each.left_pending for each in self.run.preemption.preempted}
-        workloads = (
-            each
-            for each in self.end_state.workloads
-            if each not in self._spared
-            if not 0 < each.ready_before - each.lowest_ready <= pending.get(each.workload, 0)
-        )
-        later = DrainHarm(self.end_state, self._words, self.run.end_state)
-        end_state = replace(self.end_state, workloads=tuple(workloads))
-        return DrainHarm(
-            end_state, self._words, despite_fix=any((*later.serious(), *later.usual()))
-        )
+        owners = {event.workload: simulated.operators.sparing(event.pod) for event in deleted}
+        return {each: str(owners.get(each.owner)) for each in self.effects if each.is_routine}
 
     @cached_property
     def _serious_harm(self) -> list[Row]:
         """The harm that belongs in the verdict, the worst first."""
-        rows = list(self._harm.serious())
-        if count := sum(max(0, each.ready_before - each.ready_after) for each in self._spared):
+        effects = self.effects
+        rows = [*drain_rows.lost_claim_rows(self.end_state), *bystander_harm(effects)]
+        known = {str(each.workload) for each in effects if each.is_short}
+        waiting = (each.workload for each in self.run.workloads if each.pending)
+        if names := few_names([name for name in waiting if name not in known]):
+            rows.append(Row(Label.HARM, f"an evicted pod of {names} stays Pending"))
+        if count := sum(max(0, each.before - each.after.min) for each in self._spared):
             pods = f"{format_count(count, 'pod')} of {few_names(sorted({*self._spared.values()}))}"
             nodes = agree(len(self.simulated.maintenance.nodes), "the node", "the nodes")
             rows.append(
                 Row(Label.HARM, f"{pods} would wait for {nodes} to return, which is routine")
             )
-        if self.run.preemption.victims:
-            row = preemption_harm(self.run.preemption, self._words)
-            rows.insert(0 if self._is_preemption_worst else len(rows), row)
+        rows += preemption_harm(effects, self.run.preemption, self._words)
         return [*rows, *side_effects.left_behind(self.simulated)]
 
-    @property
-    def _is_preemption_worst(self) -> bool:
-        preemption = self.run.preemption
-        if any(each.is_outage for each in preemption.lasting_losses):
-            return True
-        return bool(preemption.left_pending) and not any(each.is_outage for each in self.harmed)
-
     def _usual_harm(self) -> Iterator[Row]:
-        yield from self._harm.usual()
-        back = (each for each in self._spared if each.lowest_ready < each.ready_after)
+        later = worse_than(self.end_state.effects, self.effects)
+        yield from drain_rows.loss_rows(later, self._words, "even with a fix, ")
+        yield from drain_rows.lost_data_rows(self.end_state, self._words)
+        back = (each for each in self._spared if each.lowest.min < each.after.min)
         if names := few_names(sorted({self._spared[each] for each in back})):
             yield Row(Label.HARM, f"{names} has less redundancy meanwhile, as its budgets allow")
 
@@ -309,7 +302,7 @@ class DrainSummarizer(Record, dict=True):
         if added := {event.node for event in world.events if event.code == "node-added"}:
             yield Row(Label.AUTOSCALER, f"adds {format_count(len(added), 'node')} for the new pods")
         if not world.not_checked or simulated.stopped_at:
-            yield from self._harm.doubts()
+            yield from drain_rows.doubt_rows(self.effects)
         if self.run.outcome is DrainOutcome.COMPLETES and not self.outcome.finding:
             yield from side_effects.doubts_of_complete_drain(simulated, self.run)
             yield from long_grace_period(simulated, self.run)

@@ -7,6 +7,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.clock import format_duration, format_roughly
+from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.quotas import REPLICA_SETS, QuotaRefusal
 from kschedx.rows.refusals import refusal_reason, refusal_rows
@@ -61,6 +62,8 @@ class DeadlockCause(Record, dict=True):
             return Summary("its controller does not create the next pod")
         if not live.node:
             summary = self._taken(live) if self._holders else self._pending(live)
+            if not self._holders and (where := self._where_it_stops(live)):
+                return replace(summary, symptom=where)
             # That a nameless pod stays Pending follows from the cause.
             return summary if self._names.has_name(live) else replace(summary, symptom="")
         name = self._names.own(live)
@@ -122,7 +125,7 @@ class DeadlockCause(Record, dict=True):
         symptom = f"{self._names.own(live)} stays Pending"
         if self.new_pod is not None:
             old = self._names.old(self._freed_for(first) or live)
-            rows = (
+            rows: tuple[Row, ...] = (
                 needs,
                 Row(Label.WHY, f"{other} needs {first.takes}, and fits no node now"),
                 Row(Label.WHY, f"if it is created just when {old} stops, it gets {first.node}"),
@@ -133,7 +136,23 @@ class DeadlockCause(Record, dict=True):
         why = f"{other} {waits} and needs {first.takes}, so it gets {first.node} first"
         takers = f"{other} and {format_count(len(more), 'other pod')}" if more else other
         cause = f"{takers} {agree(len(self._holders), 'takes', 'take')} its place"
-        return Summary(cause, (needs, Row(Label.WHY, why)), symptom=symptom)
+        rows = needs, Row(Label.WHY, why)
+        if self.run.has_more_competitors:
+            rows += (Row(Label.WHY, "without it, other waiting pods would take that room"),)
+        return Summary(cause, rows, symptom=symptom)
+
+    def _where_it_stops(self, live: LivePod) -> str:
+        """Return on which nodes, or after how many pods, the room ends; empty at the first pod."""
+        rollout = self.rollout
+        if rollout.item.one_per_node:
+            waiting = (each.pod for each in rollout.not_ready if not each.node)
+            names = few_names(sorted(filter(None, map(target_node_of, waiting))))
+            return names and f"it stops at {names}"
+        count = sum(each.active and bool(each.node) for each in rollout.new)
+        if not count or live not in rollout.new or self._names.has_name(live):
+            return ""
+        pods = "new pods" if self.run.end_state.replaces_pods else "pods"
+        return f"only {count} of its {pods} {agree(count, 'fits', 'fit')}"
 
     def _freed_for(self, competitor: Competitor) -> LivePod | None:
         """Return the workload's last pod that stopped on the competitor's node before it came."""

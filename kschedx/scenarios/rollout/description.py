@@ -72,7 +72,8 @@ def _verdict_on(rollout: SimulatedRollout, end_state: Outcome) -> RolloutOutcome
 
 def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome:
     """Return how far the workload gets. `before` is the cluster without the tested edits."""
-    outcome = EndState(rollout.world, rollout.owner, before, rollout.anyway).outcome()
+    reader = rollout.result.reader_since(before)
+    outcome = EndState(rollout.world, rollout.owner, before, reader).outcome()
     stop = Stop(StopCode.HELD, reason=rollout.held_by) if rollout.held_by else outcome.stop
     return replace(
         outcome,

@@ -215,7 +215,7 @@ class RolloutFixProblem(FixProblem[Trial]):
         after = self.simulate(fix.edits)
         if fix.outcome and after.run.outcome is RolloutOutcome.COMPLETES:
             with Allowance(SearchKind.ROLLOUT_OF_FIX):
-                stop = next_rollout(after.worst.simulation, after.worst.item)
+                stop = next_rollout(after.worst.result, after.worst.item)
                 return replace(fix, outcome=replace(fix.outcome, next_rollout=stop))
         return fix
 

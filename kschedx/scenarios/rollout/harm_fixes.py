@@ -15,6 +15,7 @@ from kschedx.scenarios.pending_pod import evidence_of
 from kschedx.scenarios.rollout.fixes import RolloutFixes, RolloutFixProblem
 from kschedx.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
+from kschedx.simulate.effect import harmed_in
 
 
 def fixes_for_harm(rollout: StuckRollout) -> RolloutFixes:
@@ -28,7 +29,7 @@ def fixes_for_harm(rollout: StuckRollout) -> RolloutFixes:
 def with_fix_for_outage(found: RolloutFixes, rollout: StuckRollout) -> RolloutFixes:
     """Put a fix first that spares the other workloads, if one stays down with the present first."""
     after = found.runs[0] if found.runs else rollout.run
-    if not any(each.is_outage for each in after.end_state.lasting_losses):
+    if not any(each.ends_down for each in harmed_in(after.end_state.effects)):
         return found
     spares = fixes_for_harm(rollout)
     if not spares.items:
@@ -43,7 +44,7 @@ class _HarmProblem(RolloutFixProblem):
     """The rollout must still complete, and the pods that it preempts must get a node again."""
 
     def is_solved(self, run: RolloutRun) -> bool:
-        return run.outcome is RolloutOutcome.COMPLETES and not run.end_state.lasting_losses
+        return run.outcome is RolloutOutcome.COMPLETES and not harmed_in(run.end_state.effects)
 
     def rank(self, fix: Fix) -> tuple[int, ...]:
         return (LowerRequest.code in fix.codes,)  # the user has asked for the higher request

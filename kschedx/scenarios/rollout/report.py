@@ -135,6 +135,9 @@ class RolloutRun(Record):
     reason: str = ""
     """The reason why the rollout is stuck, or why it stops on purpose, such as at a partition."""
     thieves: tuple[Competitor, ...] = ()
+    """The pods that took the freed room. If it is stuck, a run without them has got further."""
+    has_more_competitors: Hidden[bool] = False
+    """Whether other waiting pods would take that room if the `thieves` did not."""
     waits: tuple[Wait, ...] = ()
     evicted: tuple[str, ...] = ()
     """Pods that are preempted during the rollout."""

@@ -28,6 +28,7 @@ from kschedx.fixes.fix import Fix
 from kschedx.fixes.pods import Hints, fixes_for_pod
 from kschedx.rows.row import Label, Row
 from kschedx.scenarios.pending_pod import evidence_with_autoscaler
+from kschedx.scenarios.rollout.blame import with_tested_blame
 from kschedx.scenarios.rollout.change import RESTARTED, differences, is_under_way
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.report import NewPod, RolloutRun, Undo
@@ -46,10 +47,13 @@ class StuckRollout(Record, dict=True):
     worst: SimulatedRollout
     new_pod: NewPod | None = None
     """The hypothetical new pod that blocks the rollout; None if it gets stuck without one."""
+    tests_blame: bool = False
+    """Whether `run` names only competitors without which it gets further. That costs a run."""
 
     @cached_property
     def run(self) -> RolloutRun:
-        return describe(self.worst)
+        run = describe(self.worst)
+        return with_tested_blame(self.worst, run) if self.tests_blame else run
 
     @cached_property
     def pending(self) -> Investigation | None:

@@ -10,22 +10,26 @@ from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.clock import format_age, format_duration
 from kschedx.cluster.daemon_pods import misspelled_selector
 from kschedx.fixes.edits.edit import Wording
-from kschedx.fixes.harm_rows import eviction_rows
 from kschedx.fixes.outcome_rows import growth
 from kschedx.fixes.prices import Dip
+from kschedx.rows.effects import has_table, outage_clause
 from kschedx.rows.row import Label, Row
+from kschedx.scenarios.margin import duration_sentence, room_rows
 from kschedx.scenarios.pods import name_pods
 from kschedx.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.scenarios.rollout.report import NewPod, RolloutOutcome, RolloutRun
 from kschedx.scenarios.summary import (
     ENDLESS,
     Summary,
-    new_victim_rows,
+    bystander_harm,
     preemption_harm,
+    preemption_rows,
     undecided,
     webhook_rows,
 )
-from kschedx.simulate.rollout import SimulatedRollout, waits_for_deletion
+from kschedx.simulate.change import waits_for_deletion
+from kschedx.simulate.effect import Effect, harmed_in
+from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.snapshot.admission.admit import Admission
 
 
@@ -36,9 +40,12 @@ class RolloutSummarizer(Record, dict=True):
     run: RolloutRun
     outcome: RolloutOutcome
     """The verdict over all orders of events."""
+    effects: tuple[Effect, ...]
     new_pod: NewPod | None = None
     replicas_drop: bool = False
     """Whether the apply lowers the replicas until an autoscaler raises them."""
+    has_long_grace: bool = False
+    """Whether the duration rests on a long grace period, which is only an upper limit."""
 
     def summary(self, harm_of_change: Sequence[Row] = ()) -> Summary:
         """Return the summary. `harm_of_change` is what the apply does besides the rollout."""
@@ -55,12 +62,11 @@ class RolloutSummarizer(Record, dict=True):
         elif self.outcome is RolloutOutcome.HELD:
             summary = self._held()
         else:
-            summary = self._completes()
+            summary = self._with_margin(self._completes())
         summary = summary.with_harm(*self._unexpected_harm(), *harm_of_change)
         if self.outcome is not RolloutOutcome.COMPLETES:
             is_sure = self.outcome in (RolloutOutcome.DEADLOCK, RolloutOutcome.HELD)
-            losses = self.run.end_state.lasting_losses
-            summary = summary.with_outage(losses, self._words, is_sure=is_sure)
+            summary = replace(summary, outage=outage_clause(self.effects, is_sure=is_sure))
         elif self._needs_deletions:
             cause = "only if somebody deletes the old pods one by one (strategy OnDelete)"
             summary = replace(summary, cause=", and ".join(filter(None, (cause, summary.cause))))
@@ -117,10 +123,22 @@ class RolloutSummarizer(Record, dict=True):
         if end_state.ready_after != end_state.ready_before:
             pods = format_count(end_state.ready_after, "Ready pod")
             return Summary(outlook=f"It goes from {end_state.ready_before} to {pods}.")
-        if end_state.lowest_ready >= end_state.ready_before > 0:
+        if self._own_effect.lowest.min >= end_state.ready_before > 0:
             pods = format_count(end_state.ready_before, "Ready pod")
             return Summary(outlook=f"It keeps {pods} throughout.")
         return Summary()
+
+    def _with_margin(self, summary: Summary) -> Summary:
+        """Add the room that is left and a long duration, unless other workloads pay for it."""
+        rollout = self.rollout
+        if harmed_in(self.effects) or not any(self._counts.values()):
+            return summary
+        newest = [live for live in rollout.new if live.node][-1:]
+        rows = (row for live in newest for row in room_rows(rollout.world, live))
+        is_said = rollout.missed_deadline is not None or self.has_long_grace
+        duration = "" if is_said else duration_sentence(self.run.seconds)
+        outlook = " ".join(filter(None, (summary.outlook, duration)))
+        return replace(summary, outlook=outlook).with_rows(*rows)
 
     def _serving(self) -> Iterator[str]:
         """Yield a sentence on the pods of a stuck rollout, unless it has lost some."""
@@ -152,30 +170,36 @@ class RolloutSummarizer(Record, dict=True):
 
     # Rows
 
+    @cached_property
+    def _own_effect(self) -> Effect:
+        return next(each for each in self.effects if each.owner == self.rollout.owner)
+
     @property
     def _ends_lower(self) -> bool:
-        end_state = self.run.end_state
-        return self.outcome.stops and end_state.ready_after < min(
-            end_state.ready_before, end_state.wanted
-        )
+        return self.outcome.stops and self._own_effect.is_short
 
     def _unexpected_harm(self) -> Iterator[Row]:
         """Yield the harm that belongs in the verdict, the worst first."""
-        end_state, name = self.run.end_state, self.rollout.owner.name
-        left = f"{end_state.ready_after} of {end_state.ready_before} pods Ready"
-        if self._ends_lower and self.outcome is RolloutOutcome.DEADLOCK:  # 0 is in the verdict
-            yield Row(Label.HARM, f"{name} ends with {left}", is_detail=not end_state.ready_after)
-        elif self._ends_lower:
-            yield Row(Label.HARM, f"at worst, {name} ends with {left}")
-        own = [self._dip.row] if self._dip and not self._dip.lowest else []
-        others = [preemption_harm(end_state, self._words)] if end_state.victims else []
-        yield from (*others, *own) if end_state.lasting_losses else (*own, *others)
-        if len(end_state.displaced) > end_state.harm.most_pending:
-            pods = map(self.rollout.world.store.pods.__getitem__, end_state.displaced)
+        end_state, name, effects = self.run.end_state, self.rollout.owner.name, self.effects
+        own, is_in_table = self._own_effect, has_table(effects)
+        if self._ends_lower:
+            text = f"{name} ends with {own.after.min} of {own.before} pods Ready"
+            is_sure = self.outcome is RolloutOutcome.DEADLOCK and own.after.min == own.after.max
+            is_said = is_in_table or (is_sure and not own.after.min)  # 0 is in the verdict
+            yield Row(Label.HARM, text if is_sure else f"at worst, {text}", is_detail=is_said)
+        down = [self._dip.row] if self._dip and not self._dip.lowest else []
+        down = [replace(row, is_detail=is_in_table) for row in down]
+        others = (
+            *bystander_harm(effects, others=True),
+            *preemption_harm(effects, end_state, self._words),
+        )
+        yield from (*others, *down) if harmed_in(effects) else (*down, *others)
+        store = self.rollout.world.store
+        changed = {each.owner for each in effects if each.is_subject}
+        displaced = store.pods.with_keys(end_state.displaced)
+        if pods := [live for live in displaced if store.workload_of(live) in changed]:
             names = name_pods(pods, self.rollout.world, self._words.namespace)
-            yield Row(
-                Label.HARM, f"{names} {agree(len(end_state.displaced), 'stays', 'stay')} Pending"
-            )
+            yield Row(Label.HARM, f"{names} {agree(len(pods), 'stays', 'stay')} Pending")
         if self.rollout.controller.warning:
             yield Row(Label.HARM, self.rollout.controller.warning)
         if self.rollout.complete and (missed := self.rollout.missed_deadline) is not None:
@@ -186,16 +210,17 @@ class RolloutSummarizer(Record, dict=True):
     @cached_property
     def _dip(self) -> Dip | None:
         """The temporary drop in Ready pods; None if it is no deeper than the lasting one."""
-        end_state = self.run.end_state
-        is_lasting = self._ends_lower and end_state.lowest_ready >= end_state.ready_after
-        return None if is_lasting else Dip.of(end_state, self._words)
+        own = self._own_effect
+        if self._ends_lower and own.lowest.min >= own.after.min:
+            return None
+        return Dip.of(replace(self.run.end_state, lowest_ready=own.lowest.min), self._words)
 
     def _other_harm(self) -> Iterator[Row]:
         rollout, stuck = self.rollout, self.rollout.stuck_pod
-        yield from eviction_rows(self.run.end_state, self._words, Label.PREEMPTION)
-        yield from new_victim_rows(rollout.own_events, rollout.world, self._words.namespace)
+        yield from preemption_rows(self.effects, self.run.end_state, self._words)
         yield from webhook_rows(rollout.world)
-        if self._dip and self._dip.lowest and not self.replicas_drop:  # that drop is deeper
+        is_said = self.replicas_drop or has_table(self.effects)  # the drop of replicas is deeper
+        if self._dip and self._dip.lowest and not is_said:
             yield self._dip.row
         is_pending = self.outcome.stops and stuck is not None and not stuck.node
         has_old_pods = self.run.old > 1 or stuck in rollout.old

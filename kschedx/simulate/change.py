@@ -1,0 +1,200 @@
+"""Change: what is done to a simulated cluster, as steps in their order.
+
+A rollout, a drain, the manifests of `check`, `--with` and a fix differ only in their steps. A step
+that needs more than these, such as a drain, is a subclass of `Step` beside its scenario.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from functools import partial
+from typing import TypeGuard
+
+from kschedx.api.meta import Object
+from kschedx.api.node import NO_EXECUTE, Node
+from kschedx.api.pod import Pod
+from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.base.record import Record
+from kschedx.cluster.ownership import Owner, template_of
+from kschedx.cluster.placement import untolerated_taints
+from kschedx.engine.causes.simulation import Deleted
+from kschedx.simulate import nodes
+from kschedx.simulate.conditions import Conditions
+from kschedx.simulate.events import Disruption
+from kschedx.simulate.simulation import Simulation
+from kschedx.simulate.world import World
+
+
+class Step(Record):
+    """One thing that a person or a program does to the cluster."""
+
+    def perform(self, simulation: Simulation) -> object:
+        """Carry out the step, and return how it ended if there is anything to tell."""
+        raise NotImplementedError
+
+
+class Change(Record):
+    """The steps of one simulation, and the conditions under which they are taken."""
+
+    steps: tuple[Step, ...]
+    subjects: frozenset[Owner] = frozenset()
+    """The workloads that the steps change on purpose. What these lose is no harm to others."""
+    watched: frozenset[Owner] = frozenset()
+    """Further workloads for whose pods other orders of events are tried."""
+    conditions: Conditions = Conditions()
+    setup: tuple[Step, ...] = ()
+    """The steps before the scheduler has tried any waiting pod."""
+
+
+class Settle(Step):
+    """Wait until nothing moves any more, or until a condition holds."""
+
+    until: Callable[[World], bool] | None = None
+
+    def perform(self, simulation: Simulation) -> None:
+        simulation.run(self.until and partial(self.until, simulation.world))
+
+
+class Apply(Step):
+    """Create or change workloads, in this order."""
+
+    workloads: tuple[Workload, ...]
+    deletes_old_pods: bool = False
+    """Whether somebody deletes the old pods of a workload with the strategy OnDelete.
+
+    Those that are not Ready are deleted at once, and the others one at a time.
+    """
+
+    def perform(self, simulation: Simulation) -> None:
+        world, written, not_ready = simulation.world, list[Workload](), []
+        for item in self.workloads:
+            owner = Owner.of(item)
+            if self.deletes_old_pods and waits_for_deletion(item, world.store.workloads.get(owner)):
+                not_ready += [live for live in world.store.pods_of(owner) if not live.ready]
+                written.append(item.one_pod_at_a_time())
+            else:
+                written.append(item)
+        simulation.apply_workloads(written)
+        for live in not_ready:
+            if (current := world.store.pods.get(live.key)) is not None and current.uid == live.uid:
+                world.delete(live.key, why=Deleted.OLD_AND_NOT_READY.of())
+
+
+class MarkNew(Step):
+    """Treat workloads as just created. A Job then creates all its pods, and not only lost ones."""
+
+    owners: tuple[Owner, ...]
+
+    def perform(self, simulation: Simulation) -> None:
+        simulation.world.new_workloads.update(self.owners)
+
+
+class DeleteWorkload(Step):
+    """Delete a workload. The garbage collector deletes its ReplicaSets and pods."""
+
+    owner: Owner
+
+    def perform(self, simulation: Simulation) -> None:
+        world = simulation.world
+        pods = world.store.pods_of_workload(self.owner)
+        for owner in world.store.with_replica_sets(self.owner):
+            world.forget_workload(owner)
+        for live in pods:
+            world.delete(live.key, why=Deleted.WITH_OWNER.of())
+
+
+class CreatePod(Step):
+    """Create a pod that has no controller, and has been admitted."""
+
+    pod: Pod
+
+    def perform(self, simulation: Simulation) -> None:
+        simulation.world.create(self.pod, None)
+
+
+class CreateClaims(Step):
+    """Create the PersistentVolumeClaims that do not exist yet."""
+
+    claims: tuple[PersistentVolumeClaim, ...]
+
+    def perform(self, simulation: Simulation) -> None:
+        simulation.world.create_claims(self.claims)
+
+
+class DeletePods(Step):
+    """Delete pods, whatever their budgets allow."""
+
+    keys: tuple[str, ...]
+
+    def perform(self, simulation: Simulation) -> None:
+        for key in self.keys:
+            simulation.world.delete(key, by=Disruption.DELETED)
+
+
+class EvictByTaints(Step):
+    """Wait until the NoExecute taints that nodes have now have evicted their pods."""
+
+    def perform(self, simulation: Simulation) -> None:
+        _evict_by_taints(
+            simulation.world, (p.key for p in simulation.world.initial.evicted_by_taints)
+        )
+        simulation.run()
+
+
+class Cordon(Step):
+    """Mark nodes as unschedulable."""
+
+    names: tuple[str, ...]
+
+    def perform(self, simulation: Simulation) -> None:
+        for name in self.names:
+            nodes.cordon(simulation.world, name)
+
+
+class Uncordon(Step):
+    """Let a cordoned node take pods."""
+
+    name: str
+
+    def perform(self, simulation: Simulation) -> None:
+        nodes.uncordon(simulation.world, simulation.world.cluster.nodes[self.name].node)
+
+
+class PutNode(Step):
+    """Create or change a node. A NoExecute taint evicts the pods that do not tolerate it."""
+
+    node: Node
+
+    def perform(self, simulation: Simulation) -> None:
+        world = simulation.world
+        nodes.write(world, self.node)
+        taints = [taint for taint in self.node.spec.taints if taint.effect == NO_EXECUTE]
+        evicted = []
+        for live in world.store.pods.on_nodes([self.node.name]) if taints else ():
+            lasting = [
+                each for each in live.pod.spec.tolerations if each.toleration_seconds is None
+            ]
+            if untolerated_taints(taints, lasting):
+                evicted.append(live.key)
+        _evict_by_taints(world, evicted)
+
+
+class RemoveNode(Step):
+    """Delete a node. The garbage collector deletes its pods."""
+
+    name: str
+
+    def perform(self, simulation: Simulation) -> None:
+        nodes.remove(simulation.world, self.name)
+
+
+def _evict_by_taints(world: World, keys: Iterable[str]) -> None:
+    for live in world.store.pods.with_keys(key for key in keys if key in world.store.pods):
+        world.delete(live.key, why=Deleted.BY_TAINT.of(live.node), by=Disruption.TAINTED)
+
+
+def waits_for_deletion(item: Object, before: Object | None) -> TypeGuard[Rollable]:
+    """Whether a workload has a new template, but replaces its pods only when they are deleted."""
+    on_delete = isinstance(item, Rollable) and not item.replaces_pods
+    return on_delete and before is not None and template_of(before) != template_of(item)

@@ -1,0 +1,235 @@
+"""Reads the Effect on each workload from the events of a simulation that has ended."""
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Mapping, Sequence
+
+from kschedx.api.policy import PodDisruptionBudget
+from kschedx.base.record import Record, cached_property
+from kschedx.cluster.names import workload_kind_and_name
+from kschedx.cluster.operators import operator_of
+from kschedx.cluster.ownership import Owner, is_one_per_node, workload_kind
+from kschedx.cluster.references import ObjectName
+from kschedx.engine.causes.simulation import Unknown
+from kschedx.simulate.controllers.kinds import controller_of
+from kschedx.simulate.effect import BARE_POD, Effect, Range, worst_first
+from kschedx.simulate.events import Disruption, SimulationEvent
+from kschedx.simulate.initial_state import InitialState
+from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.other_pods import Anyway
+from kschedx.simulate.placing import any_node
+from kschedx.simulate.store import ObjectStore
+from kschedx.simulate.world import World
+from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
+
+Identity = tuple[str, str]
+"""The key and the uid of a pod."""
+
+
+class EffectReader(Record, dict=True):
+    """The workloads in a simulation that has ended."""
+
+    world: World
+    before: InitialState
+    """The cluster without the change. A fix may have changed the simulation's initial state."""
+    subjects: Collection[Owner] = ()
+    anyway: Anyway = Anyway(frozenset())
+    """What happens even without the change, and so is left out."""
+
+    @cached_property
+    def effects(self) -> tuple[Effect, ...]:
+        """The effect on each workload that the change has touched, the worst first."""
+        owners = {*self.subjects, *filter(self._is_touched, self._events)}
+        return worst_first(map(self.effect, sorted(owners)))
+
+    def effect(self, owner: Owner) -> Effect:
+        if owner not in self._known:
+            self._known[owner] = self._read(owner)
+        return self._known[owner]
+
+    def ready_in(self, pods: Iterable[LivePod]) -> set[Identity]:
+        return {(live.key, live.uid) for live in pods if live.ready and not self.anyway.has(live)}
+
+    @cached_property
+    def _known(self) -> dict[Owner, Effect]:
+        return {}
+
+    @cached_property
+    def _events(self) -> Mapping[Owner, Sequence[SimulationEvent]]:
+        found: dict[Owner, list[SimulationEvent]] = {}
+        for event in self.world.events:
+            owner = owner_in(event)
+            if owner in self.subjects or not self.anyway.has(event.pod):
+                found.setdefault(owner, []).append(event)
+        return found
+
+    @cached_property
+    def _bound_at_start(self) -> set[str]:
+        start = self.world.events[: self.world.events_at_start]
+        return {event.pod.key for event in start if event.code == "bound"}
+
+    def _is_touched(self, owner: Owner) -> bool:
+        """Return whether the change has stopped, added or scheduled a pod of the workload."""
+        world, events = self.world, self._events[owner]
+        if is_one_per_node(events[0].pod.pod) and not world.simulates(owner):
+            return any(event.disruption not in (None, Disruption.NODE_LOST) for event in events)
+        reacts = owner in world.watched or is_one_per_node(events[0].pod.pod)
+        for event in events:
+            if event.disruption or event.code == "eviction-refused":
+                return True
+            if reacts and event.code in ("created", "deleted"):
+                return True
+            has_waited = event.code == "bound" and self.before.has(event.pod)
+            if has_waited and event.pod.key not in self._bound_at_start:
+                return True
+        return False
+
+    def _read(self, owner: Owner) -> Effect:
+        world, events = self.world, self._events.get(owner, ())
+        first, last = pods_under(owner, self.before.store), pods_under(owner, world.store)
+        before, wanted = len(self.ready_in(first)), self._wanted(owner, first)
+        ready = self.ready_in(pods_under(owner, world.initial.store))
+        lowest, after = ready_counts(ready, before, events)
+        stopped = [event for event in events if event.disruption and event.pod.node]
+        unplaced = max(0, _count_with_node(first) - _count_with_node(last))
+        if owner in self._copies_without_node:
+            returning = unplaced - min(unplaced, self._copies_without_node[owner])
+            after, unplaced = min(before, after + returning), unplaced - returning
+        doubt = self._why_unknown(owner, stopped, last) if stopped else ""
+        return Effect(
+            ObjectName(*owner) if owner in self.subjects else name_of(owner, first, self.before),
+            owner,
+            wanted,
+            before,
+            Range.of(min(lowest, after)),
+            Range(after, max(after, min(before, wanted)) if doubt else after),
+            Range.of(sum(self.before.has_on_node(event.pod) for event in stopped)),
+            tuple(each for each in Disruption if any(e.disruption is each for e in stopped)),
+            self._broken_budgets(stopped),
+            doubt,
+            unplaced,
+            is_subject=owner in self.subjects,
+        )
+
+    def _wanted(self, owner: Owner, first: Sequence[LivePod]) -> int:
+        if owner in self.world.store.workloads:
+            return controller_of(self.world, owner).desired_pods()
+        is_deleted = owner in self.world.deleted_workloads
+        return 0 if is_deleted else len(first)
+
+    @cached_property
+    def _copies_without_node(self) -> Mapping[Owner, int]:
+        """For preempted pods whose controller was not read, how many copies would get no node."""
+        world, cluster, found = self.world, self.world.cluster, Counter[Owner]()
+        for owner, events in self._events.items():
+            if owner.kind == BARE_POD or world.simulates(owner):
+                continue
+            stopped = [e for e in events if e.disruption and self.before.has_on_node(e.pod)]
+            if {event.disruption for event in stopped} != {Disruption.PREEMPTED}:
+                continue
+            found[owner] = 0
+            for event in stopped:
+                view, cluster = cluster.with_replacement(self.before.store.pods[event.pod.key].pod)
+                if node := any_node(view, cluster, world.scheduler):
+                    cluster = world.scheduler.bind(view, cluster, node)
+                else:
+                    found[owner] += 1
+        return found
+
+    def _why_unknown(
+        self, owner: Owner, stopped: Sequence[SimulationEvent], last: Sequence[LivePod]
+    ) -> str:
+        """Return why it is not known whether the stopped pods are replaced; empty if it is."""
+        world = self.world
+        if owner.kind == BARE_POD:
+            operator = operator_of(stopped[0].pod.pod)  # as OLM owns its catalogs' pods
+            return Unknown.MAY_RECREATE.of(operator, stopped[0].pod.key) if operator else ""
+        if world.simulates(owner) or owner in world.deleted_workloads:
+            return next(filter(None, (world.not_checked.get(live.key) for live in last)), "")
+        lacks = self._copies_without_node.get(owner)
+        is_known = lacks is not None and workload_kind(owner.kind).recreates_deleted_pods
+        return "" if is_known and not (lacks and world.autoscaling) else why_not_simulated(owner)
+
+    def _broken_budgets(self, stopped: Sequence[SimulationEvent]) -> tuple[str, ...]:
+        pods = {(event.pod.key, event.pod.uid) for event in stopped}
+        return tuple(sorted({key for pod in pods for key in self._breaks.get(pod, ())}))
+
+    @cached_property
+    def _breaks(self) -> Mapping[Identity, Sequence[str]]:
+        """The budgets that lack too many pods once a pod is stopped without an eviction.
+
+        Each preemption on its own may be within a budget, whose status follows only later.
+        """
+        initial, down = self.world.initial, Counter[str]()
+        budgets, found = initial.snapshot.all(PodDisruptionBudget), dict[Identity, list[str]]()
+        unasked = (each.disruption not in (None, Disruption.EVICTED) for each in self.world.events)
+        for event in self.world.events if budgets and any(unasked) else ():
+            if event.code == "ready":
+                down.subtract(initial.budgets.of(event.pod.pod))
+            elif event.pod.ready and (event.code == "deleted" or event.disruption):
+                for key in initial.budgets.of(event.pod.pod):
+                    down[key] += 1
+                    is_unasked = event.disruption not in (None, Disruption.EVICTED)
+                    if is_unasked and down[key] > _spare(budgets[key]):
+                        found.setdefault((event.pod.key, event.pod.uid), []).append(key)
+        return found
+
+    def budgets_broken_by(self, pods: Iterable[LivePod]) -> set[str]:
+        return {key for live in pods for key in self._breaks.get((live.key, live.uid), ())}
+
+
+def ready_counts(
+    ready: Iterable[Identity], before: int, events: Iterable[SimulationEvent]
+) -> tuple[int, int]:
+    """Return the number of Ready pods at its lowest and in the end, given those at the start.
+
+    A DaemonSet's pod on a node that a fix adds was not Ready `before`, and one that goes with its
+    node is not missed.
+    """
+    ready, gone_with_node = set(ready), 0
+    lowest = min(len(ready), before)
+    for event in events:
+        pod = event.pod.key, event.pod.uid
+        if event.code == "ready":
+            ready.add(pod)
+            gone_with_node = max(0, gone_with_node - 1)
+        elif pod in ready and event.ends_readiness:
+            ready.remove(pod)
+            if event.disruption is Disruption.NODE_LOST and is_one_per_node(event.pod.pod):
+                gone_with_node += 1
+            lowest = min(lowest, len(ready) + gone_with_node)
+    return lowest, len(ready)
+
+
+def owner_in(event: SimulationEvent) -> Owner:
+    """Return the workload of an event's pod, which may be the pod itself."""
+    return event.workload or Owner(BARE_POD, *event.pod.key.split("/", 1))
+
+
+def pods_under(owner: Owner, store: ObjectStore) -> list[LivePod]:
+    """Return the active pods of a workload, which may be a pod without a controller."""
+    bare = store.pods.get(f"{owner.namespace}/{owner.name}") if owner.kind == BARE_POD else None
+    return [live for live in ([bare] if bare else store.pods_of_workload(owner)) if live.active]
+
+
+def name_of(owner: Owner, pods: Sequence[LivePod], state: InitialState) -> ObjectName:
+    """Name the pods' workload. It is the Deployment even if only its ReplicaSet was read."""
+    if not pods or not pods[0].owner:
+        return ObjectName(*owner)
+    kind, name = workload_kind_and_name(pods[0].pod, state.snapshot)
+    return ObjectName(kind, owner.namespace, name)
+
+
+def why_not_simulated(owner: Owner) -> str:
+    """Return why the simulation has no controller for a workload."""
+    is_known = owner.kind in WORKLOADS_BY_NAME
+    return (Unknown.OWNER_NOT_FOUND if is_known else Unknown.OWNER_NOT_SIMULATED).of(owner)
+
+
+def _count_with_node(pods: Iterable[LivePod]) -> int:
+    return sum(bool(live.node) for live in pods)
+
+
+def _spare(budget: PodDisruptionBudget) -> int:
+    """Return how many more Ready pods a budget has than it wants, which may be negative."""
+    status = budget.status
+    return status.disruptions_allowed or min(0, status.current_healthy - status.desired_healthy)
