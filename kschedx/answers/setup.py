@@ -12,13 +12,16 @@ from kschedx.api.release import Release
 from kschedx.autoscalers.autoscaler import AutoscalerSettings
 from kschedx.autoscalers.factory import Autoscaling, autoscaling_of
 from kschedx.base.record import Record, field, replace
+from kschedx.cluster.references import ObjectName
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.schedulers import BY_DOMAIN, SCHEDULERS, UNLISTED, KubeBased
 from kschedx.engine.scheduler import Ability, Scheduler
+from kschedx.rows.effects import loss_clause
 from kschedx.rows.row import Label, Row
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.schedulers.factory import engine_of, make_schedulers, release_of
 from kschedx.schedulers.kube.configuration import DEFAULT_SCHEDULER, KubeBasedName
+from kschedx.simulate.effect import Effect
 from kschedx.snapshot.snapshot import Snapshot
 
 if TYPE_CHECKING:  # few answers need the simulation: it is loaded for them alone
@@ -41,6 +44,10 @@ class Setup(Record):
     """The view of the cluster, if it was built while the cluster was read."""
     source: str = ""
     """What was read, such as "context prod" or "cluster.json"."""
+    effects: tuple[Effect, ...] = ()
+    """What the changes of --with and --without have done to workloads."""
+    replaced: Mapping[str, ObjectName] = field(default_factory=dict)
+    """The workload of each pod that those changes have stopped."""
 
     def view_of(self, snapshot: Snapshot, scheduler: Scheduler) -> ClusterView:
         """Return the view of the snapshot, with requests counted as this scheduler counts them."""
@@ -69,9 +76,10 @@ class Setup(Record):
 
     def doubt_rows(self, snapshot: Snapshot) -> tuple[Row, ...]:
         """Return the doubts about the input and the scheduler, which concern any answer."""
-        return tuple(
-            Row(Label.UNSURE, text) for text in (*snapshot.warnings, *self.scheduler.doubts)
-        )
+        rows = [Row(Label.UNSURE, text) for text in (*snapshot.warnings, *self.scheduler.doubts)]
+        if self.effects and (loss := loss_clause(self.effects)):
+            rows.append(Row(Label.NOTE, f"even before that, with your changes, {loss}"))
+        return tuple(rows)
 
     def scheduler_for(self, pod: Pod) -> Scheduler:
         return self.others.get(pod.spec.scheduler_name, self.scheduler)

@@ -172,7 +172,7 @@ def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Po
         hint = f"name one of its pods{example}"
         if file := added_manifest(pod, its_pods, snapshot):
             command = kschedx("check", file, options=("-n", pod.namespace))
-            hint = f"--with creates no pods; {command} simulates them, and says whom they evict"
+            hint = f"{command} simulates its pods, and says whom they evict"
         raise UsageError("not-a-pod", f"{target} is not a pod", hint=hint)
     if pod.terminal:
         raise KschedxError(

@@ -119,6 +119,7 @@ def why(
         and means_all_pods(snapshot, question.target, question.namespace)
     ):
         question = replace(question, target=None)
+    question = replace(question, target=_successor(question, snapshot, setup))
     replays = AllReplays(snapshot, setup, on_progress)
     unheard = replace(question, on_settled=ignore_unfinished)
     report = _answer(unheard if question.target is None else question, replays)
@@ -132,6 +133,17 @@ def why(
         return _answer(part, replays)
 
     return with_fixes(report, replays, answer_for)
+
+
+def _successor(question: WhyQuestion, snapshot: Snapshot, setup: Setup) -> str | None:
+    """Return the target, or the workload of the named pod if the user's changes have stopped it."""
+    *scope, name = (question.target or "").removeprefix("pod/").split("/")
+    namespace = scope[0] if scope else question.namespace
+    for key, workload in setup.replaced.items():
+        is_named = key == f"{namespace or workload.namespace}/{name}"
+        if is_named and key not in snapshot.all(Pod):
+            return f"{workload.kind.lower()}/{workload.namespace}/{workload.name}"
+    return question.target
 
 
 def _answer(question: WhyQuestion, replays: AllReplays) -> WhyReport:
@@ -152,7 +164,7 @@ def _completed(report: WhyReport, replays: AllReplays) -> WhyReport:
         *(Row(Label.UNSURE, warning) for warning in snapshot.warnings),
         *(Row(Label.UNSURE, text) for text in replays.setup.scheduler.doubts if is_replayed),
     )
-    return replace(report, note_rows=(*report.note_rows, *doubts))
+    return replace(report, note_rows=(*report.note_rows, *doubts), effects=replays.setup.effects)
 
 
 def _unknown_rules(report: WhyReport, snapshot: Snapshot) -> Iterator[Row]:

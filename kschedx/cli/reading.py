@@ -67,6 +67,7 @@ def read(
     with_operators: bool = True,
     with_head_start: bool = False,
     takes_excerpts: bool = False,
+    with_reactions: bool = True,
     assumed: "Snapshot | None" = None,
     on_raw: "Callable[[Snapshot], None]" = lambda _: None,
 ) -> "tuple[Snapshot, Setup]":
@@ -77,7 +78,8 @@ def read(
     `with_operators`; for `Input.PODS`, only if the target is one. For `with_head_start`, see
     `HeadStart`. Only a command that `takes_excerpts` accepts objects with unknown fields. An
     `assumed` cluster is used instead of reading one. `on_raw` gets the snapshot before defaults
-    and admission, for `read_what_if`. Raises KschedxError if an option or the input cannot be used.
+    and admission, for `read_what_if`. Controllers react to --with and --without `with_reactions`.
+    Raises KschedxError if an option or the input cannot be used.
     """
     from kschedx.api.pod import Pod
     from kschedx.base.record import replace
@@ -133,6 +135,8 @@ def read(
         setup = replace(setup, known_cluster=head_start.view_of(snapshot), source=source)
     if autoscaler is not None:
         setup = replace(setup, autoscaler=_autoscaler_settings(autoscaler))
+    if with_reactions and (added or without):
+        snapshot, setup = _with_reactions(base, what_if, snapshot, setup)
     garbage_collection.resume_after_reading(snapshot)
     if not display.quiet:
         _print_notes(snapshot, verbose=display.verbose)
@@ -164,7 +168,17 @@ def read_what_if(
     what_if = apply_what_if(raw, added, names, max_bytes(sources), namespace=namespace)
     _require_whole_objects(what_if)
     removed = (raw.get(Pod, key) for kind, key in names if kind is Pod)
-    return _prepare(what_if, filter(None, removed), _request(sources))
+    snapshot, setup = _prepare(what_if, filter(None, removed), _request(sources))
+    return _with_reactions(raw, what_if, snapshot, setup)
+
+
+def _with_reactions(
+    base: "Snapshot", what_if: "Snapshot", prepared: "Snapshot", setup: "Setup"
+) -> "tuple[Snapshot, Setup]":
+    from kschedx.answers.what_if import after_reactions, changed_objects
+
+    versions = changed_objects(base, what_if)
+    return after_reactions(prepared, versions, setup) if versions else (prepared, setup)
 
 
 def _source_name(sources: Sources, live: LiveCluster) -> str:

@@ -83,7 +83,12 @@ def snapshot(
     if redact and with_messages:
         raise UsageError("options-contradict", "--with-messages cannot be used with --redact")
     read_snapshot, setup = read(
-        sources, display, namespace=namespace, need=Input.NOTHING, events=Events.ALL
+        sources,
+        display,
+        namespace=namespace,
+        need=Input.NOTHING,
+        events=Events.ALL,
+        with_reactions=False,
     )
     from kschedx.answers.take_snapshot import take_snapshot
     from kschedx.base.record import replace

@@ -132,7 +132,7 @@ def why_not_replaced(item: Object, pods: Sequence[Pod], snapshot: Snapshot) -> s
     if not snapshot.read(Pod, item.namespace):
         return "they are not among the objects that were read"
     if added_manifest(item, pods, snapshot):
-        return "it is only a manifest, and --with creates no pods"
+        return "it is only a manifest, whose pods were not simulated"
     if _is_manifest(item, pods, snapshot):
         return "it has no uid, as in a manifest that has not been applied"
     return "its controller has not created them"

@@ -40,7 +40,7 @@ from kschedx.explain.leads.comparisons import compared, similar_object
 from kschedx.explain.leads.lead import Lead
 from kschedx.explain.leads.waits import general_needs
 from kschedx.explain.leads.warnings import node_not_ready, reported_faults
-from kschedx.explain.reported.preempted import preempted_rows
+from kschedx.explain.reported.preempted import Preemptions
 from kschedx.explain.second_cause import short_clause
 from kschedx.explain.shared_cause import shared_cause
 from kschedx.fixes.edits.edit import Approach, Edits
@@ -124,7 +124,12 @@ class Investigation(Record, dict=True):
     @property
     def reason(self) -> str:
         """The cause as a clause for the headline."""
-        return ", and ".join(clause.text for clause in self.clauses)
+        after = self._preemptions.clause if self._preemptions and self.evidence.left else ""
+        return ", ".join(filter(None, (after, ", and ".join(each.text for each in self.clauses))))
+
+    @cached_property
+    def _preemptions(self) -> Preemptions | None:
+        return Preemptions.of(self.evidence)
 
     @property
     def shared_reason(self) -> str:
@@ -162,7 +167,8 @@ class Investigation(Record, dict=True):
         rows += added_rule_rows(evidence)
         for lead in [lead for lead in self.leads if lead.rows][:_MAX_LEADS]:
             rows += self._lead_rows(lead)
-        rows += preempted_rows(evidence)
+        if self._preemptions is not None:
+            rows.append(self._preemptions.row)
         if self.second is not None:
             rows.append(self.second.row)
         preemption = evidence.preemption

@@ -28,6 +28,7 @@ from kschedx.reports.overview import Incident, OverviewRow, overview_rows
 from kschedx.reports.report import Report
 from kschedx.reports.settled import Settled
 from kschedx.rows.row import Row
+from kschedx.simulate.effect import Effect, harmed_in
 
 _RECORDED: Final = {
     AgreementStatus.AGREES: "matching",
@@ -76,6 +77,8 @@ class WhyReport(Report, kw_only=True):
     """One row for each cause: the largest, and then the most urgent; empty for a single pod."""
     also_reported: AlsoReported = AlsoReported()
     """What the objects near the pod or workload report; empty for an overview of several causes."""
+    effects: tuple[Effect, ...] = ()
+    """What the changes of --with and --without do to the Ready pods of workloads."""
     note_rows: Hidden[tuple[Row, ...]] = ()
     """The rows on the input, and on what else it shows."""
     all_namespaces: Hidden[bool] = False
@@ -126,6 +129,7 @@ class WhyReport(Report, kw_only=True):
         return (
             (self.workload is not None and self.workload.is_fault)
             or bool(self.faulty)
+            or (self.is_overview and bool(harmed_in(self.effects)))
             or any(each.finding for each in self.admissions)
             or any(
                 explanation.situation.finding

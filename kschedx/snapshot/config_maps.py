@@ -21,6 +21,7 @@ from kschedx.base.record import replace
 from kschedx.ecosystem.event_phrases import only_phrases
 from kschedx.ecosystem.quota_figures import quota_figures
 from kschedx.snapshot.files.convert import WrongTypeError, convert
+from kschedx.snapshot.legacy_status import parse_legacy_status
 
 
 def yaml_values(text: str, name: str) -> Iterator[Any]:
@@ -41,7 +42,7 @@ _TIME: Final = lazy_compile(r"(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:\.\d+)? ?(
 def read_status(data: StringMap) -> AutoscalerStatus | None:
     """Parse Cluster Autoscaler's status from the data of its ConfigMap.
 
-    Returns None for any other content, such as the plain text that releases before 1.30 wrote.
+    Returns None for any other content.
     """
     return _parse_status(data.get(_KEY, ""))
 
@@ -49,8 +50,7 @@ def read_status(data: StringMap) -> AutoscalerStatus | None:
 @lru_cache(maxsize=8)
 def _parse_status(text: str) -> AutoscalerStatus | None:
     try:
-        values = list(yaml_values(text, STATUS_MAP))
-        value = values[0] if values else None
+        value = parse_legacy_status(text) or next(yaml_values(text, STATUS_MAP), None)
         if not isinstance(value, dict) or not any(key in value for key in _MARK):
             return None
         status = convert(value, AutoscalerStatus)

@@ -1,8 +1,8 @@
 """Selects the Events that a snapshot keeps.
 
 These are all Events of Pending pods and of their volume claims, the Warnings of other objects, the
-few that tell of a node that has gone or of a launch that has failed, and one Event of each program
-that reports any, which shows which pod runs that program.
+few that tell of a preemption, of a node that has gone or of a launch that has failed, and one Event
+of each program that reports any, which shows which pod runs that program.
 """
 
 from collections import Counter
@@ -35,6 +35,7 @@ FAILED_CREATE: Final = "FailedCreate"
 """The reason with which a controller reports that the API server rejects its pod."""
 PREEMPTED: Final = "Preempted"
 """The reason with which the scheduler reports on a pod that it has evicted."""
+_KEPT: Final = (FAILED_CREATE, PREEMPTED)
 _SECOND: Final = 19
 """The length of a timestamp up to its seconds."""
 _FAILED: Final = "FailedScheduling"
@@ -94,20 +95,20 @@ def with_relevant_events(snapshot: Snapshot) -> Snapshot:
     events: dict[str, Event] = {}
     traces: dict[tuple[str, ...], str] = {}
     others = {(o.namespace, *o.identity[1:]): o for o in snapshot.all(OtherObject).values()}
-    # A preempted pod is soon gone, so its event is kept as one about its Pending replacement.
-    pending = (pod for pod in snapshot.all(Pod).values() if id(pod) in waiting)
-    heirs = {_family(p.namespace, p.name): p for p in pending if p.metadata.controller}
+    has_victims = any(event.reason == PREEMPTED for event in snapshot.all(Event).values())
+    heirs = _heirs(snapshot.all(Pod).values()) if has_victims else {}
     for key, event in sorted(snapshot.all(Event).items(), key=lambda pair: pair[1].seen_at):
         subject = _subject_of(event, snapshot, others)
         if event.reason == PREEMPTED and id(subject) not in waiting:
-            subject = heirs.get(_family(event.namespace, event.involved_object.name))
+            family = _family(event.namespace, event.involved_object.name)
+            subject = heirs.get(family) or heirs.get(_family(*family))
         if (about := _lasting_subject(event)) is not None:
             events[key] = replace(event, involved_object=about)
             continue
         if subject is None:
             continue
         about = ObjectReference(subject.kind_name, subject.namespace, subject.name)
-        if id(subject) not in waiting and event.type != "Warning" and event.reason != FAILED_CREATE:
+        if id(subject) not in waiting and event.type != "Warning" and event.reason not in _KEPT:
             if not event.reporting_instance and "_" not in event.component:
                 continue
             program = event.component, event.reporting_instance, event.reason
@@ -135,6 +136,19 @@ def _lasting_subject(event: Event) -> ObjectReference | None:
     if event.reason in (NO_CAPACITY, NO_TYPES) and kind == NodePool.__name__:
         return ObjectReference(NodePool.kind_name, "", about.name)
     return None
+
+
+def _heirs(pods: Iterable[Pod]) -> dict[tuple[str, str], Pod]:
+    """Return the pod that keeps the Events on each controller's preempted pods, which are gone.
+
+    That is a Pending one, if there is any. A Deployment's also stands for its earlier revisions.
+    """
+    found = {}
+    for pod in sorted((p for p in pods if p.metadata.controller), key=lambda p: (p.pending, p.key)):
+        found[family := _family(pod.namespace, pod.name)] = pod
+        if "pod-template-hash" in pod.labels:
+            found[_family(*family)] = pod
+    return found
 
 
 def _family(namespace: str, name: str) -> tuple[str, str]:

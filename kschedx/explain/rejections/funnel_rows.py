@@ -282,12 +282,34 @@ def obstacle(groups: Sequence[NodeGroup], evidence: Evidence) -> str:
     has = agree(len(group.nodes), "has", "have")
     if isinstance(cause, neighbours.PodToBeApartFrom) and domain_word(cause.topology_key) == "node":
         return f"{has} a pod that its anti-affinity avoids"
-    if group.stage is Stage.TAINTS:
+    if group.stage is Stage.TAINTS and getattr(cause, "key", "") not in CONTROL_PLANE:
         return f"{has} a taint that it does not tolerate"
     if isinstance(cause, placement.NodeAffinityMismatch):
         return _LACK_LABELS.about(group.nodes)
     found = predicate(group, evidence)
     return "" if found.has_colon else found.about(group.nodes)
+
+
+def cordoned_among(nodes: Iterable[str], evidence: Evidence) -> list[str]:
+    """Return those of the nodes that are cordoned, and whose labels and taints suit the pod."""
+
+    def suits(name: str) -> bool:
+        causes = [
+            each for each in evidence.causes.by_node.get(name, ()) if not is_cordon_taint(each)
+        ]
+        return not any(isinstance(each, _UNSUITABLE) for each in causes)
+
+    views = evidence.cluster.nodes
+    return sorted(name for name in nodes if views[name].node.spec.unschedulable and suits(name))
+
+
+_UNSUITABLE: Final = (placement.UntoleratedTaint, placement.NodeAffinityMismatch)
+
+
+def cordon_clause(nodes: Iterable[str], evidence: Evidence) -> str:
+    """Return words such as "n1 and n2 are cordoned"; empty if no such node would suit the pod."""
+    names = cordoned_among(nodes, evidence)
+    return f"{few_names(names)} {agree(len(names), 'is', 'are')} cordoned" if names else ""
 
 
 def name_or_count(nodes: Sequence[str]) -> str:

@@ -6,6 +6,7 @@ from kschedx.base.record import replace
 from kschedx.render.statements.statement import (
     BriefStatement,
     fallback,
+    of_effects,
     of_fixes,
     of_outlook,
     of_row,
@@ -18,7 +19,6 @@ from kschedx.reports.cards.upgrade import rollout_card, rollout_list_card
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.report import is_warning
 from kschedx.reports.upgrade import RolloutList, RolloutReport
-from kschedx.rows.effects import effect_sentence
 from kschedx.rows.row import Label, Row
 from kschedx.simulate.effect import Effect
 
@@ -57,15 +57,6 @@ def of_drain(report: DrainReport) -> Iterator[BriefStatement]:
     yield from of_texts("held-by", report.worst.held_by, "/worst/blocked")
     yield from of_texts("assumed", report.assumptions, "/assumptions")
     yield BriefStatement("simulated", report.search.message, "/search")
-
-
-def of_effects(
-    effects: Sequence[Effect], *, serious: bool, at: str = ""
-) -> Iterator[BriefStatement]:
-    """Yield a statement for each workload that loses pods, the worst first."""
-    for index, each in enumerate(effects):
-        if each.is_serious == serious and (each.dips or each.disruptions):
-            yield BriefStatement("fewer-ready-pods", effect_sentence(each), f"{at}/effects/{index}")
 
 
 def _of_card(card: Card, outcome: str, effects: Sequence[Effect]) -> Iterator[BriefStatement]:

@@ -1,6 +1,6 @@
 """A statement for an AI agent, and the statements for the parts that all cards have."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
 from kschedx.base.record import Record, replace
@@ -8,7 +8,9 @@ from kschedx.cluster.statements import Origin, StatementKind
 from kschedx.explain.topic import TopicParagraph
 from kschedx.fixes.fix import Fix
 from kschedx.reports.cards.card import Card, WhatToDo
+from kschedx.rows.effects import effect_sentence
 from kschedx.rows.row import Label, Row
+from kschedx.simulate.effect import Effect
 
 _COMMAND_LABELS: Final = (Label.RUN, Label.CHECK)
 
@@ -103,3 +105,12 @@ def of_paragraphs(paragraphs: Iterable[TopicParagraph], proof: str) -> Iterator[
 def of_texts(code: str, texts: Iterable[str], proof: str) -> Iterator[BriefStatement]:
     """Return a statement for each text."""
     return (BriefStatement(code, text, proof) for text in texts)
+
+
+def of_effects(
+    effects: Sequence[Effect], *, serious: bool, at: str = ""
+) -> Iterator[BriefStatement]:
+    """Yield a statement for each workload that loses pods, the worst first."""
+    for index, each in enumerate(effects):
+        if each.is_serious == serious and (each.dips or each.disruptions):
+            yield BriefStatement("fewer-ready-pods", effect_sentence(each), f"{at}/effects/{index}")

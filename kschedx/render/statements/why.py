@@ -19,6 +19,7 @@ from kschedx.render.statements.pod import (
 from kschedx.render.statements.statement import (
     BriefStatement,
     fallback,
+    of_effects,
     of_fix,
     of_fixes,
     of_paragraphs,
@@ -43,6 +44,7 @@ def of_why(report: WhyReport) -> Iterator[BriefStatement]:
     card, pod = why_card(report), _main_pod(report)
     members = _members(report)
     yield from _of_rows(report, card, pod)
+    yield from of_effects(report.effects, serious=True)
     yield from _of_outlooks(report, pod)
     yield from _of_fixes(report, pod)
     yield from _of_entries(report, card, members)

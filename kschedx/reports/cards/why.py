@@ -13,6 +13,7 @@ from kschedx.reports.cards.overview import overview_entries
 from kschedx.reports.cards.why_rows import doubt_rows, other_pod_rows, workload_rows
 from kschedx.reports.overview import OverviewRow
 from kschedx.reports.why import WhyReport, workload_headline
+from kschedx.rows.effects import table_of
 from kschedx.rows.row import Label, Row, within_card
 
 Explained = AdmissionExplanation | Explanation | ExplainedWorkload
@@ -39,6 +40,7 @@ def why_card(report: WhyReport) -> Card:
         verdict=report.message,
         tone=_tone(report),
         rows=within_card(_rows(report), keep=(Label.PREEMPTION,)),
+        table=table_of(report.effects),
         entries=entries,
         more_entries=more_entries,
         entries_heading="" if main is None else "Other reasons",

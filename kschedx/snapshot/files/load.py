@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from kschedx.api.meta import DEFAULT_NAMESPACE, Object
+from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
 from kschedx.base.errors import KschedxError
@@ -93,7 +94,9 @@ def apply_what_if(  # noqa: PLR0913 - each is an option
     if with_sources:
         added = read_files(with_sources, max_bytes=max_bytes, added_to=namespace, on_read=on_read)
         snapshot = replace(
-            snapshot.with_objects(o for items in added.objects.values() for o in items.values()),
+            snapshot.with_objects(
+                _over(snapshot, o) for items in added.objects.values() for o in items.values()
+            ),
             notes=(*snapshot.notes, *added.notes),
             minor_notes=snapshot.minor_notes | added.minor_notes,
             warnings=(*snapshot.warnings, *added.warnings),
@@ -118,6 +121,14 @@ def apply_what_if(  # noqa: PLR0913 - each is an option
     return replace(
         snapshot, has_what_if_changes=snapshot.has_what_if_changes or bool(with_sources or without)
     )
+
+
+def _over(snapshot: Snapshot, item: Object) -> Object:
+    """Return the object that replaces a stored one. A Node without a status keeps its own."""
+    stored = snapshot.get(Node, item.name) if isinstance(item, Node) else None
+    if isinstance(item, Node) and stored is not None and item.status == Node().status:
+        return replace(item, status=stored.status)
+    return item
 
 
 def apply_server_defaults(snapshot: Snapshot, server: Release) -> Snapshot:

@@ -241,8 +241,9 @@ def _with_events(
         elif listed.reason != FORBIDDEN or listed.namespace in asked or waiting[listed.namespace]:
             notes.add(f"{listed.reason}: events")
             unread.add(Event.kind_name)
-    # These are about pods that are gone, whose replacements may be among those that wait.
-    if owned := {o.namespace for items in waiting.values() for o in items if o.metadata.controller}:
+    # These are about pods that are gone, whose replacements wait or are asked about.
+    owned = {o.namespace for items in waiting.values() for o in items if o.metadata.controller}
+    if owned := owned | (asked & warned):
         place = "" if len(owned) > 1 else min(owned)
         events.update(lister.select(_EVENTS, place, f"reason={PREEMPTED}").objects or {})
     return replace(

@@ -36,7 +36,7 @@ from kschedx.explain.diagnoses.neighbours.scope import (
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import is_cordon, is_cordon_taint
 from kschedx.explain.rejections.funnel import NodeGroup, Stage
-from kschedx.explain.rejections.funnel_rows import obstacle
+from kschedx.explain.rejections.funnel_rows import cordon_clause, obstacle
 from kschedx.explain.rejections.node_rows import (
     named_or_counted,
     rejection_rows,
@@ -325,7 +325,10 @@ class SpreadBlocked(Diagnosis):
         return noun_and_names(domain_noun(self.topology_key), self.domains)
 
     def reason(self, evidence: Evidence) -> str:
-        why = obstacle(groups_of(self.nodes, evidence), evidence) or "cannot take it"
+        why = obstacle(groups_of(self.nodes, evidence), evidence)
+        if not (why or self._by_node) and (cordons := cordon_clause(self.nodes, evidence)):
+            return f"its spread rule only allows {self._places(evidence)}, where {cordons}"
+        why = why or "cannot take it"
         which = agree(len(self.nodes), f"whose only node {self.nodes[0]}", "whose nodes")
         which = "which" if self._by_node else which
         return f"its spread rule only allows {self._places(evidence)}, {which} {why}"

@@ -32,7 +32,7 @@ from kschedx.explain.diagnoses.storage.provisioners import is_static
 from kschedx.explain.evidence import Evidence
 from kschedx.explain.rejections.blockers import is_cordon_taint
 from kschedx.explain.rejections.funnel import NodeGroup, Stage, only_nodes
-from kschedx.explain.rejections.funnel_rows import obstacle
+from kschedx.explain.rejections.funnel_rows import cordon_clause, obstacle
 from kschedx.explain.rejections.node_rows import named_or_counted, rejection_rows
 from kschedx.explain.remark import NAMED_OBJECTS, Remark, remark
 from kschedx.explain.resources.rows import requested, room_rows
@@ -139,7 +139,17 @@ class VolumeInZone(Diagnosis):
                 f"{named_or_counted(g.nodes, evidence)} {obstacle([g], evidence)}" for g in named
             )
             return f"its volume is {self.place}, where {' and '.join(clauses)}"
+        if not obstacle(groups, evidence) and (cordons := self._with_cordons(evidence)):
+            return cordons
         return f"its volume is {self.place}, and {self._why_rejected(groups, evidence)}"
+
+    def shared_reason(self, evidence: Evidence) -> str:
+        return self._with_cordons(evidence) or super().shared_reason(evidence)
+
+    def _with_cordons(self, evidence: Evidence) -> str:
+        """Return the reason with the cordons at the volume's place; empty if there are none."""
+        cordons = cordon_clause(evidence.causes.by_node.keys() - out_of_reach(evidence), evidence)
+        return cordons and f"its volume is {self.place}, where {cordons}"
 
     def _why_rejected(self, groups: Sequence[NodeGroup], evidence: Evidence) -> str:
         """Return one clause about all nodes that count at the volume's place."""

@@ -305,7 +305,7 @@ class VolumeLimit(Diagnosis):
         return (
             f"{nodes} can attach "
             f"{agree(self.needed, 'another volume', f'{self.needed} more volumes')} "
-            f"of {self.driver}"
+            f"within the limit of {self.driver}"
         )
 
     def rows(self, evidence: Evidence) -> Iterator[Row]:

@@ -546,6 +546,9 @@ class RefusalEnded(WorkloadDiagnosis):
     def recognize(cls, evidence: Evidence) -> Self | None:
         return None if cause_of(evidence, cls.code) is None else cls()
 
+    def is_finding(self, evidence: Evidence) -> bool:
+        return True  # pods are missing for minutes, as if they were Pending
+
     def rows(self, evidence: Evidence) -> Iterator[Row]:
         if replayed := cause_of(evidence, self.code):
             yield Row(Label.FOUND, replayed.message)
