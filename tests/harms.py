@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from kschedx.render.text.page import PIPE_WIDTH
 from tests.questions import QUESTIONS, answer_to, ask
-from tests.screens import flat
+from tests.screens import TABLE_LINE, flat
 
 Json = dict[str, Any]
 
@@ -57,10 +57,10 @@ class Harm(NamedTuple):
 def unsaid_harm(report: Json, screen: str) -> list[Harm]:
     """Return the harm in a report that its short screen neither names nor counts."""
     head, *blocks = re.split(r"(?m)^  (\d+)\. ", screen)
-    above = [flat(head.split("\n\n")[0]), *_harm_rows(head)]
+    above = [flat(head.split("\n\n")[0]), *_harm_rows(head), *_table_statements(head)]
     # The victims of an assumed priority stand under the fix that sets it.
     own = [*above, *_harm_rows(screen)] if report.get("isClassAssumed") else above
-    unsaid = [*_unsaid([*_own_harm(report)], own)]
+    unsaid = [*_unsaid([*_own_harm(report)], own), *_wrong_lines(report, head)]
     for number, block in zip(blocks[::2], blocks[1::2], strict=True):
         # What also happens without the fix, or is worse without it, stands above the fixes.
         harms = [*_harm_of_fix(fixes_of(report)[int(number) - 1])]
@@ -113,6 +113,37 @@ def _harm_rows(text: str) -> list[str]:
     return rows
 
 
+def _table(text: str) -> dict[str, list[str]]:
+    """Return the three numbers of each line in the table of effects."""
+    return {name.split()[-1]: rest.split()[:3] for name, rest in TABLE_LINE.findall(text)}
+
+
+def _table_statements(text: str) -> Iterator[str]:
+    """Yield the lines of the table of effects as statements, and the sentences below it."""
+    for name, (_, lowest, after) in _table(text).items():
+        yield f"{name} is down to {lowest.split('-')[0]}"
+        yield f"{name} keeps {after.split('-')[0]} that are Ready"
+    for count in re.findall(
+        r"(\d+) more workloads? (?:may end|ends?|is down|are down)", flat(text)
+    ):
+        yield f"{count} more are not Ready"
+
+
+def _wrong_lines(report: Json, text: str) -> Iterator[Harm]:
+    """Yield the lines of the table whose numbers are not those of an effect in the report."""
+
+    def cell(counts: Json) -> str:
+        return "-".join(map(str, sorted({counts["min"], counts["max"]})))
+
+    effects = report.get("effects", ())
+    known = [
+        (_key(each["workload"]), [str(each["before"]), cell(each["lowest"]), cell(each["after"])])
+        for each in effects
+    ]
+    lines = _table(text).items() if effects else ()
+    yield from (Harm("wrong line", line[0]) for line in lines if line not in known)
+
+
 def _unsaid(harms: list[Harm], statements: list[str]) -> Iterator[Harm]:
     for kind, signs in _SIGNS.items():
         about = [each for each in statements if re.search(signs, each)]
@@ -133,11 +164,12 @@ def _own_harm(report: Json) -> Iterator[Harm]:
         yield from _preemptions(report["outcome"])
         yield from (Harm("eviction", _key(each["pod"])) for each in _dry_run_victims(report))
     elif report["kind"] == "RolloutReport":
-        yield from _harm_of_outcome(report["worst"]["workloadOutcome"])
+        outcome = report["worst"]["workloadOutcome"]
+        yield from _dip(outcome)
+        yield from _harm_of_effects(report["effects"], subject=outcome["workload"])
     elif report["kind"] == "DrainReport":
-        run = report["worst"]
-        yield from _harm_of_drain(run["workloadOutcomes"], run["lostClaims"])
-        yield from (Harm("eviction", key) for key in run["preempted"])
+        yield from _harm_of_effects(report["effects"])
+        yield from (Harm("data", _name(key)) for key in report["worst"]["lostClaims"])
 
 
 def _dry_run_victims(report: Json) -> list[Json]:
@@ -161,17 +193,20 @@ def _harm_of_fix(fix: Json) -> Iterator[Harm]:
     elif queue := outcome["queue"]:
         yield from (Harm("eviction", _name(job)) for job in queue["evicted"])
     elif drain := outcome["drain"]:
-        yield from _harm_of_drain(drain["workloads"], drain["lostClaims"])
-        yield from (Harm("data", key) for key in drain["lostData"])
+        yield from _harm_of_effects(fix["effects"])
+        yield from (Harm("data", key) for key in (*drain["lostData"], *drain["lostClaims"]))
         yield from _preemptions(outcome)
     else:
         yield from _harm_of_outcome(outcome)
 
 
+def _dip(outcome: Json) -> Iterator[Harm]:
+    if outcome["lowestReady"] < min(outcome["readyBefore"], outcome["wanted"]):
+        yield Harm("dip", outcome["workload"]["name"], (outcome["lowestReady"],))
+
+
 def _harm_of_outcome(outcome: Json) -> Iterator[Harm]:
-    name, lowest = outcome["workload"]["name"], outcome["lowestReady"]
-    if lowest < min(outcome["readyBefore"], outcome["wanted"]):
-        yield Harm("dip", name, (lowest,))
+    yield from _dip(outcome)
     yield from (Harm("displaced", key) for key in outcome["displaced"])
     yield from (Harm("move", e["workload"]["name"]) for e in outcome["evictions"] if e["isMove"])
     yield from _preemptions(outcome)
@@ -198,11 +233,13 @@ def _preemptions(outcome: Json | None) -> Iterator[Harm]:
         yield Harm("budget", _name(key))
 
 
-def _harm_of_drain(workloads: list[Json], lost_claims: list[str]) -> Iterator[Harm]:
-    for each in workloads:
-        name, before, after = each["workload"]["name"], each["readyBefore"], each["readyAfter"]
-        if after < before:
-            yield Harm("loss", name, (after,))
-        if each["lowestReady"] < min(before, after):
-            yield Harm("dip", name, (each["lowestReady"],))
-    yield from (Harm("data", _name(key)) for key in lost_claims)
+def _harm_of_effects(effects: list[Json], subject: Json | None = None) -> Iterator[Harm]:
+    """Yield who ends with fewer pods, or has none for a moment. Any drain causes smaller dips."""
+    for each in effects:
+        name, expected = each["workload"]["name"], min(each["before"], each["wanted"])
+        if not each["disruptions"] or each["workload"] == subject:
+            continue
+        if each["after"]["min"] < expected:
+            yield Harm("loss", name, (each["after"]["min"],))
+        elif expected and not each["lowest"]["min"]:
+            yield Harm("dip", name, (0,))

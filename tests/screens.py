@@ -7,6 +7,7 @@ from typing import NamedTuple
 from kschedx.rows.row import Label
 
 _ROW = re.compile(rf"( +)({'|'.join(Label)})  +(?=\S)")
+TABLE_LINE = re.compile(r"(?m)^  ((?:\w+ )?\S+/\S+)  +(\d+  +[\d-]+  +[\d-]+.*)")
 _FIX = re.compile(r"  (\d+)\. ")
 
 
@@ -37,6 +38,8 @@ class Screen(NamedTuple):
     outlook: str
     fixes: list[ShownFix]
     do_not: str
+    table: dict[str, str]
+    """For each workload in the table of effects, the rest of its line with single spaces."""
 
     @classmethod
     def of(cls, text: str) -> "Screen":
@@ -52,6 +55,7 @@ class Screen(NamedTuple):
             next(outlooks, ""),
             [_fix(block) for block in re.split(r"\n(?=  \d+\. )", to_do) if _FIX.match(block)],
             flat(warning[0]) if warning else "",
+            {name: flat(rest) for name, rest in TABLE_LINE.findall(head)},
         )
 
     def lacks(self, verdict: Iterable[str], rows: Mapping[str, Iterable[str]]) -> list[str]:

@@ -170,7 +170,7 @@ def find_pod_named(snapshot: Snapshot, target: str, namespace: str | None) -> Po
             return its_pods[0]
         example = f", such as {its_pods[0].key}" if its_pods else ""
         hint = f"name one of its pods{example}"
-        if file := added_manifest(pod, its_pods, snapshot):
+        if file := added_manifest(pod, (), snapshot):
             command = kschedx("check", file, options=("-n", pod.namespace))
             hint = f"{command} simulates its pods, and says whom they evict"
         raise UsageError("not-a-pod", f"{target} is not a pod", hint=hint)

@@ -18,6 +18,7 @@ from kschedx.fixes.edits.edit import POD_SPEC_PATHS
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.edits.moves import moved_pods
 from kschedx.fixes.fix import Fix
+from kschedx.rows.effects import effect_sentence
 from kschedx.rows.row import Label, Row, within_card
 from kschedx.simulate.effect import Effect, LastingLoss, lasting_losses
 from kschedx.snapshot.files.field_path import FieldPath, ManifestField
@@ -164,7 +165,7 @@ class Finding(Record):
     @published
     def notes(self) -> tuple[str, ...]:
         """The rows as plain lines without those of --details, and then the outlook."""
-        return notes_of(self.rows, self.outlook)
+        return notes_of(self.rows, self.effects, self.outlook)
 
     @published
     def details(self) -> tuple[str, ...]:
@@ -225,9 +226,12 @@ class Checked(Record):
     """The way in which the manifest differs from the workload in the cluster."""
 
 
-def notes_of(rows: Iterable[Row], outlook: str) -> tuple[str, ...]:
-    """Return the rows of the short answer as plain lines, and then the outlook."""
-    lines = (end_sentence(row.statement.text) for row in rows if not row.is_detail)
+def notes_of(rows: Iterable[Row], effects: Iterable[Effect], outlook: str) -> tuple[str, ...]:
+    """Return the rows and the table of the short answer as plain lines, and then the outlook."""
+    table = (
+        Row(Label.HARM, effect_sentence(e)) for e in effects if e.is_bystander and e.is_serious
+    )
+    lines = (end_sentence(row.statement.text) for row in (*rows, *table) if not row.is_detail)
     return tuple(filter(None, (*lines, outlook)))
 
 

@@ -7,7 +7,7 @@ from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import eviction_rows, workloads_in_words
 from kschedx.rows.effects import dip_clause, ends_with
 from kschedx.rows.row import Label, Row, simulated
-from kschedx.simulate.effect import Effect, worse_than
+from kschedx.simulate.effect import BARE_POD, Effect, worse_than
 from kschedx.simulate.outcome import DrainEndState, Outcome
 
 
@@ -23,7 +23,13 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, words: Wording) -> It
         yield Row(Label.RESULT, f"also schedules {words.pods(others)}", is_replayed=True)
     added = worse_than(end_state.effects, anyway.effects)
     yield from lost_claim_rows(end_state, anyway)
-    yield from loss_rows(added, words)
+    yield from loss_rows(added, words, suffix=_while_cordoned(end_state))
+    short = {each.workload for each in end_state.effects if each.is_short}
+    if waiting := [
+        e.workload for e in end_state.workloads if e.pending and e.workload not in short
+    ]:
+        names = workloads_in_words(waiting, words)
+        yield _harm(f"a new pod of {names} stays Pending{_while_cordoned(end_state)}")
     if same := [e for e in end_state.effects if e.is_harmed and e.unplaced and e not in added]:
         yield _harm(f"evicted pods of {_names(same, words)} still stay Pending")
     # Any drain lowers Ready pods for a moment. It is a fix's price only for one that a budget kept.
@@ -39,11 +45,24 @@ def drain_rows(outcome: Outcome, end_state: DrainEndState, words: Wording) -> It
         yield Row(Label.UNSURE, f"assumes that {join_names(outcome.assumptions)}")
 
 
-def loss_rows(effects: Sequence[Effect], words: Wording, prefix: str = "") -> Iterator[Row]:
-    """Yield a row for each kind of serious loss, the worst first."""
+def _while_cordoned(end_state: DrainEndState) -> str:
+    if not (cordoned := end_state.cordoned):
+        return ""
+    return f" while {agree(len(cordoned), f'{cordoned[0]} is', 'the nodes are')} cordoned"
+
+
+def loss_rows(
+    effects: Sequence[Effect], words: Wording, prefix: str = "", suffix: str = ""
+) -> Iterator[Row]:
+    """Yield a row for each kind of serious loss, the worst first.
+
+    `suffix` says how long a workload is short whose new pods stay Pending.
+    """
     short = [each for each in effects if each.is_short and each.is_serious]
     if len(short) <= MAX_NAMES_LISTED:
-        yield from (_harm(f"{prefix}{ends_with(each)}") for each in short)
+        for each in short:
+            waits = each.unplaced and each.workload.kind != BARE_POD
+            yield _harm(f"{prefix}{ends_with(each)}{suffix if waits else ''}")
     else:
         known = [each for each in short if not each.not_checked]
         down, fewer = ([e for e in known if e.ends_down == is_down] for is_down in (True, False))

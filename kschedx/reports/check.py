@@ -86,7 +86,7 @@ class Problem(Record):
     @published
     def notes(self) -> tuple[str, ...]:
         """The rows as plain lines without those of --details, and then the outlook."""
-        return notes_of(self.rows, self.outlook)
+        return notes_of(self.rows, self.effects, self.outlook)
 
     @published
     def details(self) -> tuple[str, ...]:

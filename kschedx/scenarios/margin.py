@@ -40,7 +40,7 @@ def room_rows(world: World, live: LivePod, like: str = "") -> Iterator[Row]:
     noun = "more pod" if like else "more such pod"
     more = f"{format_count(count, noun) if count else f'no {noun}s'}{like}"
     room = f"for {more}" if is_all else f"for at least {more}"
-    yield Row(Label.ROOM, "; ".join((room, *_growth(world, live))), is_replayed=True)
+    yield from (Row(Label.ROOM, text, is_replayed=True) for text in (room, *_growth(world, live)))
 
 
 def duration_sentence(seconds: Seconds) -> str:

@@ -1,9 +1,11 @@
 """Experiment: a cluster with some edits, simulated for one workload until nothing changes."""
 
+from __future__ import annotations
+
 import enum
 from collections.abc import Callable, Iterator, Sequence
 from itertools import islice
-from typing import Final, Self, cast
+from typing import Final, Self
 
 from kschedx.api.pod import Pod
 from kschedx.api.policy import ResourceQuota
@@ -204,9 +206,10 @@ class Experiment(Record, dict=True):
 
     def _change(
         self, choices: Choices, late: Sequence[str], *, by_age: bool, yields: bool
-    ) -> tuple[Change, "CertainCompletion"]:
+    ) -> tuple[Change, CertainCompletion]:
         store = self.control_plane.initial_state(self.snapshot).store
-        stored, item = store.workloads.get(self.owner), cast("Workload | None", self.item)
+        stored = store.workloads.get(self.owner)
+        item: Workload | None = self.item
         own = {live.key: live for live in pods_under(self.owner, store)}
         setup: list[Step] = [Cordon((*self.in_turn, *late))]
         if (

@@ -56,7 +56,9 @@ class Sessions:
         return [
             world.store.pods[key]
             for key, view in world.cache.waiting.items()
-            if self._scheduler.serves(view) and key in world.store.pods
+            if self._scheduler.serves(view)
+            and key in world.store.pods
+            and not world.is_held_back(world.store.pods[key])
         ]
 
     def _is_relevant(self, waiting: list[LivePod]) -> bool:

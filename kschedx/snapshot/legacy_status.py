@@ -12,9 +12,9 @@ _NUMBERS: Final = ("cloudProviderTarget", "minSize", "maxSize")
 
 def parse_legacy_status(text: str) -> dict[str, Any] | None:
     """Return the status in the form that later releases write; None for any other text."""
-    if not text.startswith(_START):
-        return None
     head, *groups = re.split(r"(?m)^ +Name: +", text)
+    if not head.startswith(_START) or not (groups or "\nInitializing" in head):
+        return None
     return {
         "time": head.removeprefix(_START).partition("\n")[0],
         "autoscalerStatus": "Initializing" if "\nInitializing" in head else "Running",

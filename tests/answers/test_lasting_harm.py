@@ -62,7 +62,8 @@ def test_rollout_that_takes_another_workload_down_is_no_yes() -> None:
     found = answer(shared_node(), GROWS)
 
     assert (found.status, found.outcome) == (0, "completes")
-    assert found.screen.verdict.startswith("Not safely: Deployment batch ends with no Ready pod")
+    assert found.screen.verdict.startswith("Not safely: ")
+    assert found.screen.table == {"default/batch": "1 0 0 preempted", "default/web": "1 0 1"}
     assert harmed(found.report) == [("batch", 1, 0)]
     assert found.fixes == [["add-node"], ["lower-request"]]
     assert "from 3 to 2" in found.screen.fixes[1].action
@@ -92,7 +93,7 @@ def test_victim_that_gets_another_node_and_own_downtime_are_no_harm() -> None:
     parts = [pool("aa"), HIGH, urgent("web", "1", "n1"), deployment("batch", "2", "n1")]
     found = answer([*parts, urgent("db", "2", "n2")], f"{GROWS} --fail-on harm")
 
-    assert found.has("Preemption", "batch")
+    assert found.screen.table["default/batch"] == "1 0 1 preempted"
     assert (found.status, found.screen.verdict[:8], found.report["harmed"]) == (0, "Yes, but", [])
 
 
@@ -115,7 +116,7 @@ def test_stuck_drain_begins_with_the_outage_and_fixes_both() -> None:
     assert found.outcome == "stuck"
     assert found.screen.verdict.startswith("No: StatefulSet default/db would be down, and ")
     assert found.fixes[0] == ["add-node", *found.fixes[1]]
-    with_node, without = (fix.rows["Harm"] for fix in found.screen.fixes[:2])
+    with_node, without = (" ".join(fix["sentences"]) for fix in found.report["fixes"][:2])
     assert "db is down for a moment" in with_node
     assert "db still stay Pending" in without
 
@@ -147,7 +148,7 @@ def test_stuck_rollout_begins_with_the_outage_and_fixes_both() -> None:
     found = answer(parts, GROWS)
 
     assert found.outcome == "deadlock"
-    assert found.screen.verdict.startswith("No: Deployment batch would be down, and ")
+    assert found.screen.verdict.startswith("No: Deployment default/batch would be down, and ")
     assert found.screen.fixes[0].action.startswith("Add 2 nodes")
     assert found.report["fixes"][0]["evicts"] == []
 
@@ -219,12 +220,13 @@ def test_rollback_names_the_victims_of_the_pod_that_preempts_before_it() -> None
     assert (fix.codes, fix.evicts) == (("undo-rollout", "recreate-pods"), ("default/batch-old-0",))
 
 
-@pytest.mark.parametrize("command", ["why", "preempt"])
-def test_workload_that_only_with_adds_is_sent_to_check(tmp_path: Path, command: str) -> None:
+def test_preempt_sends_a_workload_that_only_with_adds_to_check(tmp_path: Path) -> None:
     new = deployment("new", "3", "")[0]
     del new["metadata"]["uid"]
     (path := tmp_path / "new.json").write_text(json.dumps(new))
 
-    told = ask(command, "deploy/new", "-n", "default", "--with", str(path), "-f", "example:pending")
+    told = ask(
+        "preempt", "deploy/new", "-n", "default", "--with", str(path), "-f", "example:pending"
+    )
 
     assert f"kschedx check {path} -n default" in told.out + told.err

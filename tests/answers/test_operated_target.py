@@ -141,4 +141,4 @@ def test_redaction_keeps_resources_and_roles():
     redacted = Redaction(SNAPSHOT).snapshot
     assert outline(redacted) == outline(SNAPSHOT)
     (pg,) = (item for item in named_pods(redacted) if item.kind == "Cluster")
-    assert upgrade(redacted, pg.name).story[0].endswith("the primary last.")
+    assert upgrade(redacted, pg.name).story[1].endswith("the primary last.")

@@ -191,7 +191,7 @@ def test_a_drain_that_leaves_a_pod_pending_gets_a_fix(ask: Any) -> None:
 
     assert status == 0
     screen = Screen.of(out)
-    assert re.match("Not safely: Deployment default/api .*no Ready pod", screen.verdict)
+    assert re.match("Not safely: .* Deployment default/api .*no Ready pod", screen.verdict)
     assert screen.fixes[0].action.startswith("Add a node like n2")
     assert screen.fixes[0].rows["Result"].endswith("(simulated)")
 

@@ -63,14 +63,16 @@ def test_missing_option_is_a_fix_although_a_pod_then_waits_for_its_node() -> Non
     got = answer(brokers(*NODES), "simulate-drain n1")
 
     assert got.commands == ["kubectl drain n1 --delete-emptydir-data"]
-    assert "default/mq-server has 2 of 3 pods Ready while n1" in got.screen.fixes[0].rows["Harm"]
+    assert (
+        "default/mq-server ends with 2 of 3 pods Ready while n1" in got.screen.fixes[0].rows["Harm"]
+    )
 
 
 def test_missing_option_says_that_the_workload_then_stays_down() -> None:
     got = answer(brokers("n1"), "simulate-drain n1")
 
     assert got.commands == ["kubectl drain n1 --delete-emptydir-data"]
-    assert "default/mq-server has no Ready pod while n1" in got.screen.fixes[0].rows["Harm"]
+    assert "default/mq-server ends with no Ready pod while n1" in got.screen.fixes[0].rows["Harm"]
 
 
 @pytest.mark.parametrize("flag", ["--delete-emptydir-data", ""])

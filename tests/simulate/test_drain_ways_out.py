@@ -92,7 +92,7 @@ def test_eviction_is_disabled_if_nothing_else_helps():
     got = answer([pool("aa"), web, ONE_AT_A_TIME], DRAIN)
 
     assert got.commands == ["kubectl drain n1 --disable-eviction"]
-    assert "default/web has 1 of 3 pods Ready while n1" in got.screen.fixes[0].rows["Harm"]
+    assert "default/web ends with 1 of 3 pods Ready while n1" in got.screen.fixes[0].rows["Harm"]
 
 
 @pytest.mark.parametrize(
@@ -135,7 +135,7 @@ def test_room_for_evicted_pods_does_not_hide_the_loss_of_a_pod_without_a_control
     got = answer([pool("aa"), web, pod("debug", "100m", on="n1")], f"{DRAIN} --force")
 
     assert got.fixes == [["add-node"]]
-    assert got.has("Harm", "default/debug", "does not come back")
+    assert got.screen.table["pod default/debug"] == "1 0 0 evicted"
 
 
 def test_warning_does_not_blame_a_budget_for_what_any_drain_does():

@@ -243,7 +243,7 @@ def _with_events(
             unread.add(Event.kind_name)
     # These are about pods that are gone, whose replacements wait or are asked about.
     owned = {o.namespace for items in waiting.values() for o in items if o.metadata.controller}
-    if owned := owned | (asked & warned):
+    if owned := owned | (asked & warned) - {""}:
         place = "" if len(owned) > 1 else min(owned)
         events.update(lister.select(_EVENTS, place, f"reason={PREEMPTED}").objects or {})
     return replace(

@@ -39,4 +39,4 @@ def test_details_name_the_victims_and_the_violated_budgets() -> None:
 
     assert finding.severity is Severity.WARNING
     assert finding.details == (Mentions("prod/low on a"),)
-    assert finding.notes == (Mentions("Harm", "prod/low is gone"), Mentions("Harm", "Budget low"))
+    assert finding.notes == (Mentions("Harm", "Budget low"), Mentions("prod/low", "0 at the end"))

@@ -83,18 +83,33 @@ SMALL = [
     custom("Ledger", "quiet/books"),
 ]
 NEAR = ["default reason=RemovingNode", "default type=Warning", "many type=Warning"]
+PREEMPTED = "shop reason=Preempted"
 LISTS = {
     "a pod": (
         EventScope(None, "shop/one"),
-        [*NEAR, "shop involvedObject.uid=Pod-shop/one", "shop type=Warning"],
+        [
+            *NEAR,
+            "shop involvedObject.uid=Pod-shop/one",
+            PREEMPTED,
+            "shop type=Warning",
+        ],
     ),
-    "a pod that waits for an actor": (EventScope("shop", "new"), [*NEAR, "shop"]),
-    "many pods": (EventScope(None, "deploy/web"), [*NEAR[:2], "many", "shop type=Warning"]),
-    "a healthy workload": (EventScope(None, "deploy/calm"), ["quiet type=Warning"]),
-    "a claim that is named like other pods": (EventScope(None, "pvc/web"), [*NEAR, "shop"]),
+    "a pod that waits for an actor": (EventScope("shop", "new"), [*NEAR, "shop", PREEMPTED]),
+    "many pods": (
+        EventScope(None, "deploy/web"),
+        [*NEAR[:2], "many", "many reason=Preempted", "shop type=Warning"],
+    ),
+    "a healthy workload": (
+        EventScope(None, "deploy/calm"),
+        ["quiet reason=Preempted", "quiet type=Warning"],
+    ),
+    "a claim that is named like other pods": (
+        EventScope(None, "pvc/web"),
+        [*NEAR, "shop", PREEMPTED],
+    ),
     "a custom kind": (
         EventScope("quiet", "led/books"),
-        [*NEAR[1:], "quiet type=Warning", "shop type=Warning"],
+        [*NEAR[1:], "quiet reason=Preempted", "quiet type=Warning", "shop type=Warning"],
     ),
     "a quiet namespace": (EventScope("quiet"), []),
     "a namespace by name": (EventScope(None, "ns/quiet"), []),
@@ -181,7 +196,7 @@ def test_busy_namespace_is_not_read_to_its_end_for_one_pod(monkeypatch: pytest.M
     held = read(server, EventScope("shop", "new"))
 
     assert (held.notes, list(held.all(Event))) == ((), ["shop/new.Gated"])
-    assert len(event_lists(server)) == 5
+    assert len(event_lists(server)) == 6
 
 
 @pytest.mark.parametrize("target", [POD.target, "deploy/web3x", "kind3x/team-3/owner"])
