@@ -139,6 +139,10 @@ def loss_clause(effects: Sequence[Effect], *, others: bool = False) -> str:
     """
     harmed = harmed_in(effects)
     is_preempted = all(each.disruptions == (Disruption.PREEMPTED,) for each in harmed)
+    if is_preempted and [(e.workload.kind, e.is_surely_short) for e in harmed] == [
+        (BARE_POD, True)
+    ]:
+        return f"it preempts {workload_name(harmed[0])}, which has no controller to bring it back"
     if len(harmed) <= 1:
         because = ", because of preemption" if is_preempted else ""
         return "".join(f"{ends_with(each)}{because}" for each in harmed)

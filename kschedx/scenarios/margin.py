@@ -101,7 +101,10 @@ def _room_beside_daemons(world: World, live: LivePod) -> Iterator[Row]:
     nodes = [world.cluster.nodes[each.node] for each in pods if each.node in world.cluster.nodes]
     names = [name for name in (CPU, MEMORY) if nodes and live.view.requests.get(name)]
     least = {name: max(0, min(node.free(name) for node in nodes)) for name in names}
-    if amounts := [f"{show(name, free)} {name}" for name, free in least.items()]:
+    if full := [name for name, free in least.items() if not free]:
+        where = agree(len(nodes), "its node", "at least one of its nodes")
+        yield Row(Label.ROOM, f"no free {' or '.join(full)} on {where}", is_replayed=True)
+    elif amounts := [f"{show(name, free)} {name}" for name, free in least.items()]:
         where = agree(len(nodes), "its node", "each of its nodes")
         yield Row(Label.ROOM, f"at least {join_all(amounts)} free on {where}", is_replayed=True)
 

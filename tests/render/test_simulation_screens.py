@@ -60,7 +60,8 @@ def _assert_form(render: Callable[[Style], str]) -> None:
 
 
 def _names_victims(screen: str) -> bool:
-    return "evicts" in Screen.of(screen).rows.get("Preemption", "")
+    card = Screen.of(screen)
+    return "preempt" in " ".join((card.verdict, *card.table.values())) or "Preemption" in card.rows
 
 
 @pytest.mark.sampled
@@ -98,11 +99,8 @@ def test_drain_has_no_table_if_each_workload_lacks_just_one_pod_for_a_while() ->
     )
 
     screen = render_drain(report, Style())
-    assert (
-        Screen.of(screen).lacks([], {"Harm": ["cart drops from 2 to 1", "web drops from 2 to 1"]})
-        == []
-    )
-    assert "lowest" not in screen
+    assert "2 workloads lose pods for a moment" in flat(screen)
+    assert (Screen.of(screen).table, "Harm" in screen) == ({}, False)
     assert flat(render_drain(report, Style(details=True))).count(" 2 1 2 ") == 2
 
 
@@ -113,8 +111,9 @@ def test_drain_of_many_workloads_counts_the_damage_that_it_does_not_list() -> No
     )
 
     _assert_form(lambda style: render_drain(report, style))
-    screen = Screen.of(render_drain(report, Style()))
-    assert screen.lacks(["100 workloads are down", "93 other"], {}) == []
+    screen = render_drain(report, Style())
+    assert Screen.of(screen).lacks(["100 workloads are down"], {}) == []
+    assert (len(Screen.of(screen).table), "92 more workloads" in screen) == (8, True)
     assert flat(render_drain(report, Style(details=True))).count(" 1 0 1 ") == 100
 
 

@@ -127,13 +127,16 @@ def _bar(usage: Usage) -> str:
 
 
 def _write_table(page: Page, table: EffectTable) -> None:
-    """Write the effects in columns. A note that does not fit beside them gets the next line."""
+    """Write the effects in columns. A name or a note that does not fit gets a line of its own."""
     lines = [line for line in table.lines if page.style.details or not line.is_detail]
     if not lines:
         return
     widths = [
         max(map(len, column)) for column in zip(HEADINGS, *(e.cells for e in lines), strict=True)
     ]
+
+    if 2 + sum(widths) + 2 * len(widths[1:]) > page.style.width:
+        widths[0] = len(HEADINGS[0])
 
     def aligned(cells: Sequence[str]) -> str:
         return "  ".join(cell.ljust(width) for cell, width in zip(cells, widths, strict=True))
@@ -142,9 +145,12 @@ def _write_table(page: Page, table: EffectTable) -> None:
     page.write_parts((aligned(HEADINGS).rstrip(), "quiet"), indent=2)
     widths[-1] = max(len(line.cells[-1]) for line in lines) + 2
     for line in lines:
-        figures = aligned(line.cells)
-        fits = 2 + len(figures) + 2 + len(line.note) <= page.style.width
+        name, *numbers = line.cells
         style = "waits" if line.is_serious else ""
+        if len(name) > widths[0]:
+            page.write_parts((name, style), indent=2)
+        figures = aligned((name if len(name) <= widths[0] else "", *numbers))
+        fits = 2 + len(figures) + 2 + len(line.note) <= page.style.width
         if line.note and fits:
             page.write_parts((figures, style), (f"  {line.note}", ""), indent=2)
         else:
