@@ -17,7 +17,7 @@ Json = dict[str, Any]
 _SIGNS = {
     "eviction": r"evict|preempt",
     "move": r"",
-    "no return": r"Pending|no running pod|come back|without a node",
+    "no return": r"Pending|no running pod|come back|without a node|ends with",
     "budget": r"breaks? PodDisruptionBudget",
     "dip": r"Ready|(is|are) down",
     "loss": r"Ready|come back|no running pod",
@@ -243,3 +243,34 @@ def _harm_of_effects(effects: list[Json], subject: Json | None = None) -> Iterat
             yield Harm("loss", name, (each["after"]["min"],))
         elif expected and not each["lowest"]["min"]:
             yield Harm("dip", name, (0,))
+
+
+_CLAIMS = {
+    r"NAME (?:ends|may end) with (\d+)(?: to \d+)? of \d+ pods Ready": "after",
+    r"NAME (?:ends|may end) with (no) Ready pod": "after",
+    r"NAME (?:would|may) be (down)\b(?! for)": "after",
+    r"NAME (?:is|may be) (down) (?:for a moment|while)": "lowest",
+    r"NAME drops from \d+ to (\d+) Ready pod": "lowest",
+}
+"""What a card can say of a workload's Ready pods, and the field of its effect that this states."""
+
+
+def contradictions(report: Json, screen: str) -> list[str]:
+    """Return what a card says above its fixes of Ready pods, and the report's effects deny."""
+    head = screen.split("\nWhat to do")[0]
+    text = re.sub(r"even with a fix, .*", "", flat(head))
+    found = [each.name for each in _wrong_lines(report, head)]
+    for effect in report.get("effects", ()):
+        name = rf"(?<![\w/-])(?:{effect['workload']['namespace']}/)?{effect['workload']['name']}"
+        for pattern, field in _CLAIMS.items():
+            claims = re.finditer(pattern.replace("NAME", name), text)
+            found += (c[0] for c in claims if _number(c[1]) != effect[field]["min"])
+        kept = re.search(r"It keeps (\d+) Ready pods? throughout", text)
+        is_subject = effect["workload"] == report.get("workload")
+        if kept and is_subject and int(kept[1]) > effect["lowest"]["min"]:
+            found.append(kept[0])
+    return found
+
+
+def _number(word: str) -> int:
+    return int(word) if word.isdigit() else 0

@@ -54,7 +54,9 @@ def _cannot_run(item: Rollable, snapshot: Snapshot, setup: Setup) -> bool:
     pending = [pod for pod in pods_of(snapshot, item) if pod.pending]
     if pending and all(pod.runs_its_containers for pod in pending) and not report.workload.is_fault:
         return False  # only their phase is wrong
-    return report.finding and not (diagnosis and diagnosis.code == "pods-missing")
+    return report.finding and not (
+        diagnosis and diagnosis.code in ("pods-missing", "refusal-ended")
+    )
 
 
 def _manifests(item: Rollable, snapshot: Snapshot, file: str) -> tuple[Manifests, Manifests]:

@@ -1,17 +1,21 @@
 """The diagnosis of a pod that is Pending at the end of a simulation."""
 
 from collections.abc import Iterable
+from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.base.record import replace
 from kschedx.cluster.views import ClusterView
 from kschedx.explain.evidence import Evidence, plain_evidence
-from kschedx.rows.row import Label
+from kschedx.rows.row import Label, Row
 from kschedx.scenarios.summary import Summary
 from kschedx.simulate.autoscaler import cluster_now, scale_up
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
+
+_MAX_REASON_WORDS: Final = 18
+"""The verdict of a simulation also says where it stops, and who would be down."""
 
 
 def evidence_of(world: World, live: LivePod) -> Evidence:
@@ -49,6 +53,7 @@ def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = N
 
     `today` is the cluster before the simulation.
     """
+    from kschedx.explain.diagnoses.capacity.lacks_room import too_little
     from kschedx.explain.diagnoses.table import diagnose
     from kschedx.explain.investigation import Investigation
 
@@ -60,6 +65,11 @@ def pending_summary(evidence: Evidence, name: str, today: ClusterView | None = N
     rows = (row.as_detail() if row.label is Label.PREEMPTION else row for row in found.rows)
     if today is not None and _room_has_changed(evidence, today):
         rows = (replace(r, text=f"by then, {r.text}") if r.label is Label.FREE else r for r in rows)
+    shortage = evidence.shortage
+    if shortage is not None and shortage.others and len(found.reason.split()) > _MAX_REASON_WORDS:
+        lack = too_little(shortage, evidence)
+        every = *rows, Row(Label.NODES, found.reason, is_replayed=True)
+        return Summary(f"the nodes that it may use have {lack}", every, symptom=symptom)
     return Summary(found.reason, tuple(rows), symptom=symptom)
 
 

@@ -8,6 +8,7 @@ stopped).
 
 import argparse
 import copy
+import gzip
 import json
 import sys
 from collections import deque
@@ -29,6 +30,7 @@ from kschedx.simulate.orders import Choices
 from kschedx.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
+from tests.case_files import FIXTURES
 from tests.loading import snapshot_from_objects
 
 STAND_IN = Timing(
@@ -38,6 +40,13 @@ STAND_IN = Timing(
     still_seconds=8,
 )
 """The kubelet stand-in of the recordings, and when they count the world as standing still."""
+RECORDED = FIXTURES / "conformance"
+
+
+def records_in(*names: str) -> list[Mapping[str, Any]]:
+    """Return the records of these files in the folder of recordings."""
+    files = (gzip.decompress((RECORDED / name).read_bytes()) for name in names)
+    return [json.loads(line) for file in files for line in file.splitlines()]
 
 
 def merged(value: Any, patch: Any) -> Any:

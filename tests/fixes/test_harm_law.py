@@ -1,4 +1,7 @@
-"""Every eviction, dip, broken budget and loss of data in a shown outcome is on the short screen."""
+"""Every eviction, dip, broken budget and loss of data in a shown outcome is on the short screen.
+
+And all that a card says of a workload's Ready pods agrees with its effect, and so with itself.
+"""
 
 import json
 import random
@@ -9,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.case_files import FIXTURES, UPGRADE_CASES
-from tests.harms import shown_answer, unsaid_harm
+from tests.harms import contradictions, shown_answer, unsaid_harm
 from tests.questions import QUESTIONS, ask
 from tests.simulate.clusters import Raw, budget, deployment, node, pod, stateful_set
 
@@ -76,10 +79,11 @@ def test_screen_of_a_case_has_all_harm(name: str) -> None:
     cards = [(report, screen)]
     if report["kind"] == "CheckReport":
         texts = re.split(r"(?m)^(?=\w+\[[\w-]+\]: )", screen)[1:]
-        problems = ({"kind": "Problem", "fixes": each["fixes"]} for each in report["problems"])
+        problems = ({**each, "kind": "Problem"} for each in report["problems"])
         cards = list(zip(problems, texts, strict=True))
 
     assert [harm for card in cards for harm in unsaid_harm(*card)] == []
+    assert [claim for card in cards for claim in contradictions(*card)] == []
 
 
 @pytest.mark.sampled
@@ -88,14 +92,18 @@ def test_screen_of_a_rollout_has_all_harm(name: str, monkeypatch: pytest.MonkeyP
     monkeypatch.chdir(FIXTURES / "cases" / name)
     options = *UPGRADE_CASES[name].arguments, "-f", "cluster.yaml", "--complete", "-q"
 
-    assert unsaid_harm(*answered("simulate-upgrade", *options)) == []
+    card = answered("simulate-upgrade", *options)
+
+    assert (unsaid_harm(*card), contradictions(*card)) == ([], [])
 
 
 @pytest.mark.sampled
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("seed", SEEDS)
 def test_screen_of_a_crowded_cluster_says_all_harm(seed: int, command: str, tmp_path: Path) -> None:
-    assert unsaid_harm(*answered_in(crowded(seed), command, tmp_path)) == []
+    card = answered_in(crowded(seed), command, tmp_path)
+
+    assert (unsaid_harm(*card), contradictions(*card)) == ([], [])
 
 
 FULL = [*map(node, ("n1", "n2")), *deployment("cart", "3", "n1", "n2")]
@@ -113,7 +121,7 @@ SURGING = [node("n1"), *deployment("cart", "2", "n1"), *deployment("run", "2", "
         ([*PREEMPTING, GUARD], "preempt deploy/run", {"eviction", "no return", "budget"}),
         ([*SPLIT, *deployment("run", "3", "")], "why deploy/run", {"move"}),
         ([node("n1"), *stateful_set("db", "1", "n1", "n1")], "simulate-upgrade sts/db", {"dip"}),
-        (SURGING, "simulate-upgrade deploy/run --requests cpu=3", {"loss"}),
+        (SURGING, "simulate-upgrade deploy/run --requests cpu=3", {"no return", "displaced"}),
         (FULL, "simulate-drain n1", {"loss"}),
         ([*SPLIT, *deployment("x", "0", "n1", **SCRATCH)], "simulate-drain n1", {"dip", "data"}),
     ],
@@ -128,3 +136,12 @@ def test_law_fails_if_a_line_is_removed(items, command: str, kinds: set, tmp_pat
 
     assert unsaid_harm(report, screen) == []
     assert {harm.kind for each in emptied for harm in unsaid_harm(report, each)} >= kinds
+
+
+def test_law_of_agreement_fails_for_a_wrong_number(tmp_path: Path) -> None:
+    alone = [node("n1"), *deployment("cart", "3", "n1")]
+    report, screen = answered_in(alone, "simulate-drain n1", tmp_path)
+
+    assert contradictions(report, screen) == []
+    assert contradictions(report, screen.replace("with no Ready pod", "with 1 of 1 pods Ready", 1))
+    assert contradictions(report, re.sub(r"(default/cart +1 +)0", r"\g<1>1", screen))

@@ -1,10 +1,7 @@
 """The short answers for the rollouts and drains that were recorded on a real control plane."""
 
-import gzip
-import json
 import re
 from collections.abc import Callable, Mapping
-from pathlib import Path
 from typing import Any
 
 import pytest
@@ -12,28 +9,20 @@ import pytest
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.upgrade_list import simulate_all
+from kschedx.render.json import document
 from kschedx.render.text.drain import render_drain
 from kschedx.render.text.page import Style
 from kschedx.render.text.upgrade import render_upgrade
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.upgrade import RolloutReport
 from tests.conformance.drains import maintenance_of
-from tests.conformance.rollouts import rollout_of
+from tests.conformance.rollouts import records_in, rollout_of
 from tests.form import form_faults, too_wide
+from tests.harms import contradictions
 from tests.screens import Screen, flat
 from tests.simulate.clusters import choice, cluster, deployment, node, pod, stateful_set
 
-RECORDED = Path(__file__).parents[1] / "fixtures" / "conformance"
 LONG = "a-workload-with-a-name-that-is-nearly-as-long-as-allowed"
-
-
-def _records(*names: str) -> list[Mapping[str, Any]]:
-    lines = (
-        line
-        for name in names
-        for line in gzip.decompress((RECORDED / name).read_bytes()).splitlines()
-    )
-    return list(map(json.loads, lines))
 
 
 def rollout_report(record: Mapping[str, Any]) -> RolloutReport:
@@ -67,7 +56,7 @@ def _names_victims(screen: str) -> bool:
 @pytest.mark.sampled
 @pytest.mark.parametrize(
     "record",
-    _records("rollouts-1.35.jsonl.gz", "rollouts-more-1.35.jsonl.gz"),
+    records_in("rollouts-1.35.jsonl.gz", "rollouts-more-1.35.jsonl.gz"),
     ids=lambda record: record["id"],
 )
 def test_answer_for_a_recorded_rollout_keeps_the_form(record: Mapping[str, Any]) -> None:
@@ -75,13 +64,14 @@ def test_answer_for_a_recorded_rollout_keeps_the_form(record: Mapping[str, Any])
 
     _assert_form(lambda style: render_upgrade(report, style))
     assert report.story or report.outcome == "completes"
+    assert contradictions(document(report), render_upgrade(report, Style())) == []
     assert _names_victims(render_upgrade(report, Style())) == bool(report.worst.evicted)
 
 
 @pytest.mark.sampled
 @pytest.mark.parametrize(
     "record",
-    _records("drains-1.35.jsonl.gz", "drains-more-1.34.jsonl.gz"),
+    records_in("drains-1.35.jsonl.gz", "drains-more-1.34.jsonl.gz"),
     ids=lambda record: record["id"],
 )
 def test_answer_for_a_recorded_drain_keeps_the_form(record: Mapping[str, Any]) -> None:
@@ -89,6 +79,7 @@ def test_answer_for_a_recorded_drain_keeps_the_form(record: Mapping[str, Any]) -
 
     _assert_form(lambda style: render_drain(report, style))
     assert report.story
+    assert contradictions(document(report), render_drain(report, Style())) == []
     assert _names_victims(render_drain(report, Style())) == bool(report.worst.preempted)
 
 

@@ -143,3 +143,23 @@ def test_node_pools_keep_only_fields_that_affect_scheduling() -> None:
     kind, team = pool.spec.template.spec.requirements
     assert (kind.key, kind.values) == ("karpenter.sh/capacity-type", ("spot",))
     assert pool.spec.template.metadata.labels == {team.key: team.values[0]}
+
+
+BEFORE_1_30 = """Cluster-autoscaler status at 2024-06-22 03:36:00.1 +0000 UTC:
+Cluster-wide:
+  Health:      Healthy (ready=2 unready=0 notStarted=0 longNotStarted=0 registered=2)
+
+NodeGroups:
+  Name:        workers
+  Health:      Healthy (ready=2 registered=2 longUnregistered=0 cloudProviderTarget=3 (minSize=1, maxSize=5))
+  ScaleUp:     InProgress (ready=2 cloudProviderTarget=3)
+"""  # noqa: E501
+
+
+def test_text_of_releases_before_1_30_is_read() -> None:
+    (group,) = read_status(trim_to_status({"status": BEFORE_1_30})).node_groups
+    health = group.health
+
+    assert (group.name, group.scale_up.status) == ("workers", "InProgress")
+    assert (health.cloud_provider_target, health.min_size, health.max_size) == (3, 1, 5)
+    assert health.node_counts.unregistered == 1

@@ -24,6 +24,7 @@ from kschedx.ecosystem.node_groups import zonal_name
 from kschedx.ecosystem.node_kinds import GPU_MODEL_LABELS
 from kschedx.snapshot.group_members import group_members, membership_key, target_of, total_maximum
 
+_UNREADY: Final = frozenset({("Ready", "False"), ("NetworkUnavailable", "True")})
 _GPU_VENDORS: Final = ("nvidia.com/", "amd.com/")
 _TIMEOUT: Final = "timeout"
 """The error code of a scale-up whose nodes have not joined within --max-node-provision-time."""
@@ -212,7 +213,13 @@ def _with_total(group: NodeGroup, total: int | None, groups: list[NodeGroup]) ->
 
 
 def _may_be_starting(view: NodeView) -> tuple[bool]:
-    return (view.node.readiness == "False" or _lacks_gpus(view),)
+    return (_is_unready(view) or _lacks_gpus(view),)
+
+
+def _is_unready(view: NodeView) -> bool:
+    """Upstream: utils/kubernetes GetNodeReadiness, for which a node also needs its network."""
+    conditions = ((each.type, each.status) for each in view.node.status.conditions)
+    return not _UNREADY.isdisjoint(conditions)
 
 
 def _lacks_gpus(view: NodeView) -> bool:
@@ -228,7 +235,7 @@ def _is_starting(view: NodeView, cluster: ClusterView, *, grows: bool) -> bool:
     Upstream: NotStarted; processors/customresources FilterOutNodesWithUnreadyResources.
     """
     awaits_driver = _lacks_gpus(view) and not cluster.snapshot.all(RESOURCE_SLICE.if_loaded)
-    if view.node.readiness != "False" and not (grows and awaits_driver):
+    if not _is_unready(view) and not (grows and awaits_driver):
         return False
     age = age_of(view.node.metadata.creation_timestamp, cluster.calendar)
     return age is not None and age < GIVE_UP_SECONDS

@@ -22,15 +22,15 @@ _STATES: Final = {
 
 
 def render_drain(report: DrainReport, source: str) -> str:
-    """Render a drain's card, its timeline, and its effect on workloads and budgets."""
+    """Render a drain's card, its timeline, and its effect on budgets."""
     run = report.worst
     assumed = [("Assumed", text) for text in report.assumptions]
-    lines = filter(None, (run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS]))
+    lost = [f"{w.workload}: {w.reason}" for w in run.losing if w.reason][:_MAX_ROWS]
+    lines = filter(None, (run.reason, *run.not_checked, *run.held_by[:_MAX_ROWS], *lost))
     events = event_table(run.timeline, format_duration)
     return page(
         drain_card(report),
         section("What happens", bullets(lines), _lanes(run), events),
-        section("Ready pods", _workloads(run)),
         section("Disruption budgets", _budgets(run)),
         section("How this was found", paragraphs([*assumed, ("Simulated", report.search.message)])),
         source=source,
@@ -49,21 +49,6 @@ def _lanes(run: DrainRun) -> Markup:
                 pods.enter(pod, period)
     stay = [each.pod for each in run.blocked]
     return lanes(pods.periods(stay), format_duration)
-
-
-def _workloads(run: DrainRun) -> Markup:
-    columns = ["workload", "before", "lowest", "after", "why"]
-    rows = [
-        (
-            each.workload,
-            str(each.before),
-            str(each.lowest),
-            str(each.after) if each.recreated else "?",
-            each.reason if each.after < each.before else "",
-        )
-        for each in run.workloads[:_MAX_ROWS]
-    ]
-    return table("Ready pods", columns, rows, numbers=columns[1:4])
 
 
 def _budgets(run: DrainRun) -> Markup:

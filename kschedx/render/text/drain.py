@@ -4,11 +4,9 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
-from rich.cells import cell_len
 from rich.text import Text
 
 from kschedx.cluster.clock import format_duration
-from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.render.text.card import render_card
 from kschedx.render.text.page import (
     Page,
@@ -21,7 +19,6 @@ from kschedx.scenarios.drain.report import BudgetUse
 
 _MAX_EVENTS: Final = 30
 _MAX_ROWS: Final = 20
-_COUNTS: Final = "before  lowest  after"
 
 
 def render_drain(report: DrainReport, style: Style) -> str:
@@ -32,24 +29,8 @@ def render_drain(report: DrainReport, style: Style) -> str:
     )
 
 
-def _write_workloads(page: Page, workloads: Sequence[WorkloadReadiness]) -> None:
-    rows = [("Ready pods", _COUNTS)]
-    for each in (each for each in workloads if min(each.lowest, each.after) < each.before):
-        after = each.after if each.recreated else "?"
-        rows.append((each.workload, f"{each.before:>6}  {each.lowest:>6}  {after:>5}"))
-    if len(rows) == 1:
-        return
-    width = max(cell_len(name) for name, _ in rows)
-    names_last = width + len(_COUNTS) + 4 > page.width  # so that a long name displaces no number
-    page.gap()
-    for number, (name, counts) in enumerate(rows):
-        line = f"{counts}  {name}" if names_last else f"{name:<{width}}  {counts}"
-        page.write_unwrapped(line, style="" if number else "quiet", indent=2)
-
-
 def _write_details(page: Page, report: DrainReport) -> None:
     run = report.worst
-    _write_workloads(page, run.workloads)
     page.heading(report.title)
     if not report.outcome.finding:
         page.prose(

@@ -87,8 +87,8 @@ def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome
 def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
     """Return the pods of other workloads that the rollout leaves pending.
 
-    Such a pod replaces a preempted pod that had a node, or belongs to a workload that was changed together with
-    this one.
+    Such a pod replaces a preempted pod that had a node, or belongs to a workload that was changed
+    together with this one.
     """
     victims = victims_of(rollout.own_events)
     ran = (

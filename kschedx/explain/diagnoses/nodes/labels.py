@@ -24,7 +24,11 @@ from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.node_selectors import RENAMED_LABELS
 from kschedx.ecosystem.scheduler_advice import SELECTOR_REASON
 from kschedx.ecosystem.taints import CONTROL_PLANE
-from kschedx.engine.causes.placement import FailedRequirement, NodeAffinityMismatch
+from kschedx.engine.causes.placement import (
+    FailedRequirement,
+    NodeAffinityMismatch,
+    UntoleratedTaint,
+)
 from kschedx.explain.diagnoses.common_steps import with_node_label
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.near_labels import likely_value, meant_node
@@ -270,7 +274,8 @@ class NoMatchingNode(Diagnosis):
         causes = mismatches(evidence)
         if not causes:
             return cls((), "") if evidence.gap else None
-        closest = min(causes, key=lambda node: len(causes[node].failed))
+        tainted = {node for node, _ in evidence.causes.on_nodes(UntoleratedTaint)}
+        closest = min(causes, key=lambda node: (len(causes[node].failed), node in tainted))
         return cls(tuple(map(requirement_words, _unmet(evidence))), closest)
 
     def reason(self, evidence: Evidence) -> str:
@@ -283,13 +288,20 @@ class NoMatchingNode(Diagnosis):
             place = f" in zone {zone}" if zone and not others else ""
             allowed = f"{place} that can reach its volume"
         if not unmet:
-            return f"no node{allowed} meets all of its rules for node labels"
+            return f"no node{allowed} meets {self._combination(evidence)}"
         if allowed and len(nodes) == 1:
             return f"its only possible node, {nodes[0]}, {_meets(unmet[0], 'lacks', 'fails')}"
         lack = f"no node{allowed} {_meets(unmet[0])}"
         if (scale_up := evidence.scale_up) is not None and scale_up.adds and not allowed:
             return f"{lack} yet, but {scale_up.autoscaler} {scale_up.verb} one"
         return lack
+
+    def _combination(self, evidence: Evidence) -> str:
+        causes = mismatches(evidence)
+        match _all_failed(causes.values()):
+            case [one, other] if causes[self.closest].alternatives <= 1:
+                return f"both {requirement_words(one)} and {requirement_words(other)}"
+        return "all of its rules for node labels"
 
     def shared_reason(self, evidence: Evidence) -> str:
         if not self.unmet:
@@ -317,8 +329,7 @@ class NoMatchingNode(Diagnosis):
             text = f"{row.text}, or another of its {closest.alternatives} terms"
             yield Row(Label.NEEDS, text)
         else:
-            rules = {rule[:3]: rule for cause in causes.values() for rule in cause.failed}
-            yield rule_row((rules[key] for key in sorted(rules)), evidence.pod.spec)
+            yield rule_row(_all_failed(causes.values()), evidence.pod.spec)
         found = join_names(list(dict.fromkeys(rule.actual_label() for rule in closest.failed)))
         yield Row(Label.FOUND, f"{found} on {self.closest}, and no node comes closer")
 
@@ -352,6 +363,12 @@ class NoMatchingNode(Diagnosis):
         causes = evidence.causes.on_nodes(NodeAffinityMismatch)
         for key in sorted({each.key for _, cause in causes for each in cause.failed}):
             yield from _similar_key(key, evidence.cluster)
+
+
+def _all_failed(causes: Iterable[NodeAffinityMismatch]) -> list[FailedRequirement]:
+    """Return each requirement that some node fails."""
+    rules = {rule[:3]: rule for cause in causes for rule in cause.failed}
+    return [rules[key] for key in sorted(rules)]
 
 
 def _found_rows(unmet: FailedRequirement, evidence: Evidence) -> Iterator[Row]:

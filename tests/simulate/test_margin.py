@@ -1,0 +1,52 @@
+"""A "Yes" shows the room that is left, and a duration that would surprise."""
+
+import pytest
+
+from tests.simulate.clusters import budget, daemon_set, deployment, stateful_set
+from tests.simulate.drains import answer, pool
+
+
+def test_room_counts_the_pods_that_would_still_fit():
+    got = answer([pool("aa"), deployment("web", "1", "n1", "n2")], "simulate-upgrade deploy/web")
+
+    assert got.screen.rows["Room"] == "for 6 more such pods"
+
+
+def test_room_respects_an_anti_affinity():
+    term = {
+        "labelSelector": {"matchLabels": {"app": "db"}},
+        "topologyKey": "kubernetes.io/hostname",
+    }
+    apart = {"podAntiAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": [term]}}
+    db = stateful_set("db", "100m", "n1", "n2", affinity=apart)
+
+    assert answer([pool("aaa"), db], "simulate-upgrade sts/db").has("Room", "for 1 more such pod")
+
+
+@pytest.mark.parametrize(("cpu", "room"), [("1", "at least 2 cpu"), ("3", "no free cpu")])
+def test_room_of_a_daemon_set_is_that_of_its_fullest_node(cpu, room):
+    parts = [pool("aa"), daemon_set("agent", "1", "n1", "n2"), deployment("web", cpu, "n1")]
+
+    assert answer(parts, "simulate-upgrade ds/agent").has("Room", room)
+
+
+def test_room_after_a_drain_leaves_out_the_cordoned_node():
+    got = answer([pool("aa"), deployment("web", "1", "n1", "n2")], "simulate-drain n1")
+
+    assert got.has("Room", "for 2 more pods")
+
+
+@pytest.mark.parametrize(("grace", "is_told"), [(30, False), (600, True)])
+def test_only_a_long_duration_is_told(grace, is_told):
+    db = stateful_set("db", "1", "n1", "n2", terminationGracePeriodSeconds=grace)
+
+    assert ("it takes about" in answer([pool("aa"), db], "simulate-upgrade sts/db").text) == is_told
+
+
+def test_timeout_is_not_blamed_for_a_budget_that_never_allows_an_eviction():
+    parts = [pool("aa"), deployment("web", "1", "n1", "n2"), budget("web", "web", maxUnavailable=0)]
+
+    verdict = answer(parts, "simulate-upgrade --nodes pool=a --like eks").screen.verdict
+
+    assert "never allows an eviction" in verdict
+    assert "timeout" not in verdict
