@@ -43,12 +43,12 @@ def competitors(snapshot, run, subject):
     return {*(top_workload(each, snapshot).name for each in found), *new} - {subject.name}
 
 
-def without(snapshot, names):
-    """Remove these workloads, their ReplicaSets and their waiting pods. Running pods stay."""
+def without(snapshot, names, *, keeps_running):
+    """Remove these workloads with their ReplicaSets and pods."""
     for item in [each for kind in (Pod, *WORKLOADS) for each in snapshot.all(kind).values()]:
         is_pod = isinstance(item, Pod)
         owner = top_workload(item, snapshot) if is_pod else owner_of(item.metadata)
-        if (owner or item).name in names and not (is_pod and item.spec.node_name):
+        if (owner or item).name in names and not (keeps_running and is_pod and item.spec.node_name):
             snapshot = snapshot.without_object(type(item), key_of(item))
     return snapshot
 
@@ -61,8 +61,10 @@ def is_blame_earned(snapshot, steps, setup, also=(), **more):
         return None
     names = competitors(snapshot, run, steps[0])
     options = replace(options, also=tuple(each for each in also if each.name not in names))
-    freed = simulate_upgrade(without(snapshot, names), steps, setup, options).worst
-    return freed.outcome == "completes" or freed.updated > run.updated
+    # The room of their running pods may be needed, or may attract yet another competitor.
+    clusters = (without(snapshot, names, keeps_running=keeps) for keeps in (True, False))
+    runs = (simulate_upgrade(each, steps, setup, options).worst for each in clusters)
+    return any(each.outcome == "completes" or each.updated > run.updated for each in runs)
 
 
 @pytest.mark.sampled
