@@ -17,11 +17,11 @@ Json = dict[str, Any]
 _SIGNS = {
     "eviction": r"evict|preempt",
     "move": r"",
-    "no return": r"Pending|no running pod|come back|without a node|ends with",
+    "no return": r"Pending|no running pod|come back|without a node|ends with|has started",
     "budget": r"breaks? PodDisruptionBudget",
     "dip": r"Ready|(is|are) down",
     "loss": r"Ready|come back|no running pod",
-    "displaced": r"Pending|no running pod|without a node",
+    "displaced": r"Pending|no running pod|without a node|has started",
     "data": r"data",
 }
 """The kinds of harm, each with the words of which a statement on it has one."""

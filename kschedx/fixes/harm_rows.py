@@ -134,6 +134,8 @@ def _fate(lost: Loss) -> str:
     """Return the end of a row on one workload's evictions; empty if the pods come back."""
     if lost.workload.kind == BARE_POD:
         return ", which has no controller and would not come back"
+    if lost.were_pending:
+        return f" after {agree(lost.most, 'it has', 'they have')} started"
     if lost.fewest_pending >= lost.of:
         return ", which ends with no running pod"
     if lost.most_pending and lost.of == 1:
@@ -150,6 +152,7 @@ def _fates(harm: Harm, words: Wording) -> Iterator[str]:
         have = agree(len(bare), "has", "have")
         yield f"{words.names(bare)} {have} no controller, and would not come back"
     owned = [each for each in harm.losses if each.workload.kind != BARE_POD and each.most_pending]
+    owned = [each for each in owned if not each.were_pending]
     if down := [each.workload for each in owned if each.fewest_pending >= each.of]:
         names = workloads_in_words(down, words)
         yield f"{names} {agree(len(down), 'ends', 'end')} with no running pod"

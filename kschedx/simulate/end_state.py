@@ -228,12 +228,15 @@ class EndState(Record, dict=True):
         stopped = (live for event in self._preemptions for live in event.facts["stops"])
         keys = dict.fromkeys(live.key for live in stopped if self.before.has(live))
         pods = filter(None, map(self.before.store.pods.get, keys))
-        return [live for live in pods if live.active and (live.node or not live.owner)]
+        may_run = self.whole is not None  # a rollout or a drain takes a while
+        return [live for live in pods if live.active and (live.node or may_run or not live.owner)]
 
     def _evictions(self) -> Iterator[Evictions]:
         for owner, lost in by_workload(self._victims, self.before).items():
             effect = self._reader.effect(owner)
             lacks = len(lost.pods) if owner.kind == BARE_POD else effect.unplaced
+            if not lost.nodes:  # they were Pending before, so the effect counts no loss
+                lacks = max(0, lost.of - _count_with_node(owner, self.world.store))
             returning = None if effect.not_checked else max(0, len(lost.pods) - lacks)
             yield replace(lost, returning=returning, awaited_autoscaler=self._awaited_by(owner))
 

@@ -89,6 +89,8 @@ class Loss(Record):
     priority: Hidden[int]
     pods: Hidden[tuple[str, ...]]
     """The pods that are evicted in any order of events."""
+    were_pending: Hidden[bool] = False
+    """Whether they are all Pending now, and only get a node during the change."""
 
     @classmethod
     def across(cls, lost: Sequence[Evictions], runs: int) -> Loss:
@@ -106,6 +108,7 @@ class Loss(Record):
             is_known=all(each.returning is not None for each in lost),
             priority=max(each.priority for each in lost),
             pods=tuple(dict.fromkeys(key for each in lost for key in each.pods)),
+            were_pending=not any(each.nodes for each in lost),
         )
 
 

@@ -27,12 +27,12 @@ def check(case):
     assert [competitor.pod for competitor in report.worst.thieves] == ["default/batch-old-0"]
     assert [fix.codes for fix in report.fixes] == [
         ("hold-pods",),
-        ("raise-priority",),
         ("add-node",),
+        ("raise-priority",),
     ]
     assert [(run.outcome, run.updated) for run in report.with_fixes] == [("completes", 3)] * 3
     screen = render_upgrade(report, Style(width=PIPE_WIDTH))
-    rows = Screen.of(render_upgrade(report, Style(width=PIPE_WIDTH, details=True))).fixes[1].rows
+    rows = Screen.of(render_upgrade(report, Style(width=PIPE_WIDTH, details=True))).fixes[2].rows
     assert case.field in rows["In git"].replace(": + ", ".")  # the place, and a line of its diff
     assert ("replaces no pod" in rows.get("Note", "")) == (case.target == "cluster/x")
     assert form_faults(screen) == []

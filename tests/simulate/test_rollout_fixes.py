@@ -58,12 +58,14 @@ def test_completing_rollout_gets_no_fix() -> None:
     assert (report.policies, report.fixes, report.failed_edits) == ((), (), ())
 
 
-def test_competitor_that_waits_before_and_after_a_higher_priority_loses_nothing() -> None:
+def test_higher_priority_fix_evicts_the_competing_pod() -> None:
     owned = pod("hungry", "3", owner=("Job", "hungry"))
     fix = _fix(_report(cluster(*TWO, SET, owned)), "raise-priority")
 
-    assert (fix.complete, fix.evicts) == (True, ())
+    assert (fix.complete, fix.evicts) == (True, ("default/hungry",))
+    assert "Job hungry" in _text(fix, "Harm")
     assert "any pod of lower priority" in _text(fix, "Harm")
+    assert "come back" in _text(fix, "Unsure")
     assert fix.commands[0] == "kubectl create priorityclass priority-1 --value=1"
     assert fix.commands[1].startswith("kubectl patch statefulset/web -n default --type=merge -p")
 

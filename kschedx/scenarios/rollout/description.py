@@ -87,14 +87,11 @@ def workload_outcome(rollout: SimulatedRollout, before: InitialState) -> Outcome
 def displaced_pods(rollout: SimulatedRollout) -> tuple[str, ...]:
     """Return the pods of other workloads that the rollout leaves pending.
 
-    Such a pod replaces a preempted pod that had a node, or belongs to a workload that was changed
-    together with this one.
+    Such a pod replaces a preempted pod, or belongs to a workload that was changed together with
+    this one.
     """
     victims = victims_of(rollout.own_events)
-    ran = (
-        event.pod for event in rollout.own_events if rollout.world.initial.has_on_node(event.pod)
-    )
-    evicted = {live.owner for live in ran if live.key in victims}
+    evicted = {event.pod.owner for event in rollout.own_events if event.pod.key in victims}
     changed = set(map(Owner.of, rollout.rollout.first_changes))
 
     def displaced(live: LivePod) -> bool:
