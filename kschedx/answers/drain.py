@@ -173,7 +173,7 @@ def _effects(
     plan = worst.maintenance
     others = (effects_of(each) for each in runs if each is not worst and each.maintenance is plan)
     known = [worst.effects, *filter(None, others)]
-    return sample_effects(known, lambda c: effects_of(plan.simulate(c)), len(plan.cluster.nodes))
+    return sample_effects(known, lambda c: effects_of(plan.simulate(c)), worst.result)
 
 
 def _with_fixes(report: DrainReport, blockers: Blockers, anyway: DrainEndState) -> DrainReport:

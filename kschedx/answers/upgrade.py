@@ -261,7 +261,7 @@ def _effects(
         run = worst.rollout.simulate(choices)
         return run.result.effects if run.world.settled and run.succeeds in endings else None
 
-    return sample_effects(known, simulate, len(worst.world.initial.cluster.nodes))
+    return sample_effects(known, simulate, worst.result)
 
 
 def _explore(rollout: Rollout, options: UpgradeOptions) -> Exploration[SimulatedRollout]:

@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import Final, Self
 
 from kschedx.base.record import Record, replace
-from kschedx.base.words import noun_and_names
+from kschedx.base.words import MAX_NAMES_LISTED, noun_and_names
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import eviction_rows, rows_beside_table, workloads_in_words
 from kschedx.rows.effects import downtime_clause, has_table, loss_clause, unknown_loss_clause
@@ -100,6 +100,8 @@ def preemption_harm(effects: Sequence[Effect], outcome: Outcome, words: Wording)
         return
     if len(preempted) == 1 and outcome.victims and not _varies(preempted):
         pods = words.pods(outcome.victims)
+    elif preempted[MAX_NAMES_LISTED:]:
+        pods = f"pods of {len(preempted)} workloads"
     else:
         pods = f"pods of {workloads_in_words([each.workload for each in preempted], words)}"
     verb = "evicts" if outcome.victims else "may evict"

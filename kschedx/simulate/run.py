@@ -8,6 +8,7 @@ from functools import partial
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.base.record import Record, cached_property, replace
+from kschedx.base.work import work_done
 from kschedx.simulate import chance
 from kschedx.simulate.change import Change, Step
 from kschedx.simulate.control_plane import ControlPlane
@@ -31,6 +32,8 @@ class Result(Record, dict=True):
     simulation: Simulation
     ends: tuple[object, ...] = ()
     """How each step has ended, as its `perform` returns it."""
+    work: int = 0
+    """The units of work that the steps have taken."""
 
     @property
     def world(self) -> World:
@@ -72,8 +75,9 @@ class Result(Record, dict=True):
 
     def then(self, *steps: Step) -> Result:
         """Take further steps. That changes the world, so this result is then outdated."""
+        start = work_done() - self.work
         ends = [step.perform(self.simulation) for step in steps]
-        return Result(self.change, self.simulation, (*self.ends, *ends))
+        return Result(self.change, self.simulation, (*self.ends, *ends), work_done() - start)
 
 
 def run(

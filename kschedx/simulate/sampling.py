@@ -4,11 +4,12 @@ from collections.abc import Callable, Sequence
 from typing import Final
 
 from kschedx.base.record import Record
-from kschedx.base.work import spare_limit
+from kschedx.base.work import MAX_EXTRA_WORK, spare_limit
 from kschedx.simulate import chance
 from kschedx.simulate.effect import Effect, across_orders
 from kschedx.simulate.events import Disruption
 from kschedx.simulate.orders import Choices, seed_of
+from kschedx.simulate.run import Result
 
 _MAX_SAMPLES: Final = 40
 _SAMPLES_WITHOUT_CHANGE: Final = 10
@@ -37,17 +38,20 @@ def may_vary(effects: Effects) -> bool:
 
 
 def sample_effects(
-    known: Sequence[Effects], simulate: Callable[[Choices], Effects | None], nodes: int
+    known: Sequence[Effects], simulate: Callable[[Choices], Effects | None], first: Result
 ) -> Sampled:
     """Simulate further orders of events, until they show nothing new or the work is used up.
 
     `known` are the effects in the orders that were simulated already, the least favourable first.
-    `simulate` returns None for an order that ends otherwise, and so does not count.
+    `simulate` returns None for an order that ends otherwise, and so does not count. `first` is a
+    run that shows what one order costs.
     """
-    orders, is_large = list(known), nodes > chance.MAX_NODES
+    orders, is_large = list(known), len(first.world.initial.cluster.nodes) > chance.MAX_NODES
     effects = across_orders(orders)
     if not may_vary(effects):
         return Sampled(effects)
+    if is_large and first.work > _SHARE_IF_LARGE * MAX_EXTRA_WORK:
+        return Sampled(effects, is_one_of_many=len(orders) == 1)
     is_enough = spare_limit(_SHARE_IF_LARGE if is_large else _SHARE_OF_WORK)
     last_change = 0
     for number in range(_MAX_SAMPLES_IF_LARGE if is_large else _MAX_SAMPLES):
