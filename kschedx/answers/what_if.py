@@ -5,6 +5,7 @@ names is not replaced, so that one can ask what it blocks.
 """
 
 from collections.abc import Iterable, Iterator, Sequence
+from functools import partial
 from typing import Final
 
 from kschedx.answers.setup import Setup, control_plane_of
@@ -29,6 +30,7 @@ from kschedx.simulate.change import (
 )
 from kschedx.simulate.controllers.kinds import why_not_simulated
 from kschedx.simulate.run import run
+from kschedx.simulate.sampling import sample_effects
 from kschedx.snapshot.admission.defaults import apply_defaults
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, key_of
@@ -69,7 +71,8 @@ def after_reactions(
     ]
     waiting = [p for p in snapshot.all(Pod).values() if p.pending and not p.spec.node_name]
     start = _before(snapshot, pairs).with_objects(map(_gated, waiting))
-    result = run(control_plane_of(setup, start), start, _change(pairs))
+    simulate = partial(run, control_plane_of(setup, start), start, _change(pairs))
+    result = simulate()
     if not any(event.code != "unschedulable" for event in result.world.events):
         return snapshot, setup
     end = result.snapshot
@@ -81,7 +84,10 @@ def after_reactions(
     end = end if is_known else _with_doubt(end)
     deleted = (event.pod.pod for event in result.world.events if event.code == "gone")
     replaced = {pod.key: top_workload(pod, start) for pod in deleted if pod.metadata.controller}
-    return end, replace(setup, known_cluster=None, effects=result.effects, replaced=replaced)
+    effects = sample_effects(
+        [result.effects], lambda order: simulate(order).effects, result
+    ).effects
+    return end, replace(setup, known_cluster=None, effects=effects, replaced=replaced)
 
 
 def _before(snapshot: Snapshot, pairs: Iterable[Versions]) -> Snapshot:

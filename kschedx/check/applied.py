@@ -42,8 +42,12 @@ from kschedx.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.simulate.change import Apply, Change, CreateClaims, CreatePod, MarkNew, Settle, Step
 from kschedx.simulate.conditions import Conditions
 from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.effect import Effect
+from kschedx.simulate.end_state import read_outcome
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.orders import Choices
 from kschedx.simulate.run import Result, run
+from kschedx.simulate.sampling import sample_effects
 from kschedx.simulate.world import World
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.admit import Admission
@@ -81,6 +85,17 @@ class Applied(Record, dict=True):
     @cached_property
     def result(self) -> Result:
         return run(self.control_plane, self.with_non_workloads, self._change())
+
+    def effects_of(self, owner: Owner) -> tuple[Effect, ...]:
+        """Return what the pods of one workload do to others, over several orders of events."""
+
+        def in_order(choices: Choices) -> tuple[Effect, ...] | None:
+            world = run(self.control_plane, self.with_non_workloads, self._change(), choices).world
+            return read_outcome(world, owner).effects if world.settled else None
+
+        return sample_effects(
+            [read_outcome(self.world, owner).effects], in_order, self.result
+        ).effects
 
     @property
     def world(self) -> World:

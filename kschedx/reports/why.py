@@ -27,6 +27,7 @@ from kschedx.fixes.fix import Fix, Fixes, fix_by_number
 from kschedx.reports.overview import Incident, OverviewRow, overview_rows
 from kschedx.reports.report import Report
 from kschedx.reports.settled import Settled
+from kschedx.rows.effects import loss_clause
 from kschedx.rows.row import Row
 from kschedx.simulate.effect import Effect, harmed_in
 
@@ -224,7 +225,7 @@ class WhyReport(Report, kw_only=True):
         if not waiting:
             where = where or (" in the input" if self.lacks_pods else " in any namespace")
             none = f"No pod {'was found' if self.is_empty else 'is Pending'}{where}"
-            others = others or list(filter(None, [self.shown_instead]))
+            others = others or list(filter(None, [self.shown_instead, loss_clause(self.effects)]))
             return f"{none}, but {join_names(others)}." if others else f"{none}."
         if len(others) > 1:  # the number of reasons would make the sentence too long
             return f"{join_names([*waiting, *others])}{where}."

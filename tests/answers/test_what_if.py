@@ -74,3 +74,15 @@ def test_pod_that_the_change_stops_is_answered_for_by_its_workload(why):
     got = why([*NODES, *WEB], "web-old-0", "--without", "node/n1")
 
     assert Screen.of(got.out).verdict.startswith("Deployment default/web has 1 Pending pod")
+
+
+def test_patch_in_place_of_a_workload_is_refused(why):
+    got = why([*NODES, *WEB], added=[WEB[0] | {"spec": {"replicas": 6}}])
+
+    assert (got.code, got.out, "has no containers" in got.err) == (3, "", True)
+
+
+def test_verdict_tells_of_a_lost_pod_that_nothing_replaces(why):
+    got = why([*NODES, pod("debug", "1", on="n1")], "--without", "node/n1")
+
+    assert "but pod default/debug" in Screen.of(got.out).verdict

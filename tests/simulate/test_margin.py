@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.simulate.clusters import budget, daemon_set, deployment, stateful_set
+from tests.simulate.clusters import budget, daemon_set, deployment, pod, stateful_set
 from tests.simulate.drains import answer, pool
 
 
@@ -50,3 +50,12 @@ def test_timeout_is_not_blamed_for_a_budget_that_never_allows_an_eviction():
 
     assert "never allows an eviction" in verdict
     assert "timeout" not in verdict
+
+
+@pytest.mark.parametrize(
+    ("waiting", "advice"), [((), "must also delete"), ("2", "would not help.")]
+)
+def test_deletion_after_a_rollback_is_advised_only_if_the_old_pod_then_fits(waiting, advice):
+    parts = [pool("a"), stateful_set("db", "3", "n1"), *(pod("report", cpu) for cpu in waiting)]
+
+    assert advice in answer(parts, "simulate-upgrade sts/db --requests cpu=5 --no-fixes").text

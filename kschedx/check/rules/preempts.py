@@ -57,10 +57,11 @@ class Preempts(CheckRule):
             nodes = {victim: e.node for e in events for victim in e.facts["victims"]}
             victims = (_victim_row(f"{victim} on {node}") for victim, node in sorted(nodes.items()))
             outcome = read_outcome(applied.world, target.owner)
-            harmed, words = harmed_in(outcome.effects), _wording(applied)
+            effects = applied.effects_of(target.owner)
+            harmed, words = harmed_in(effects), _wording(applied)
             headline = f"{name} would evict {few_names(sorted(nodes))}"
             if outcome.victims:  # otherwise they are new pods too
-                headline = _headline(str(name), outcome, outcome.effects, words)
+                headline = _headline(str(name), outcome, effects, words)
             is_job = target.workload is not None and target.workload.runs_to_completion
             yield Finding(
                 self.code,
@@ -75,7 +76,7 @@ class Preempts(CheckRule):
                 fixes=room_for_victims(applied, target) if harmed and applied.with_fixes else (),
                 suspects=suspects.PRIORITY_CLASS,
                 amount=len(nodes),
-                effects=outcome.effects,
+                effects=effects,
             )
 
     def _harmful_rollouts(self, context: CheckContext) -> Iterator[Finding]:
@@ -90,7 +91,7 @@ class Preempts(CheckRule):
                     self.code,
                     name,
                     _headline(f"the rollout of {name}", end_state, result.effects, words),
-                    "its new pods need more room, and have a higher priority",
+                    "its new pods find no free room, and have a higher priority",
                     result.rows,
                     fixes=first_full_fix(result),
                     suspects=suspects.PRIORITY_CLASS,

@@ -32,6 +32,7 @@ from kschedx.scenarios.rollout.blame import with_tested_blame
 from kschedx.scenarios.rollout.change import RESTARTED, differences, is_under_way
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.report import NewPod, RolloutRun, Undo
+from kschedx.simulate.change import DeletePods, Settle
 from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.policy import SchedulingPolicy
@@ -164,8 +165,11 @@ class StuckRollout(Record, dict=True):
         waits = bool(undone.not_ready) and undone.not_ready[0] in undone.old
         if waits:
             # Its controller waits for it instead of replacing it.
-            name = relative_name(undone.not_ready[0].key, old.namespace)
-            reason = f"{name} must be deleted by hand, or get room"
+            key = undone.not_ready[0].key
+            pods = undone.result.then(DeletePods((key,)), Settle()).world.store.pods
+            waits = key not in pods or bool(pods[key].node)
+            need = "be deleted by hand, or get room" if waits else "get room"
+            reason = f"{relative_name(key, old.namespace)} must {need}"
         message = f"{undoing} does not help: {reason}"
         return Undo(helps=False, message=message, needs_deletion=waits, target=target)
 

@@ -7,6 +7,9 @@ from kschedx.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
+from kschedx.api.workloads.daemonset import DaemonSet
+from kschedx.api.workloads.deployment import Deployment
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.similar import closest_names, did_you_mean
@@ -93,6 +96,7 @@ def apply_what_if(  # noqa: PLR0913 - each is an option
     """
     if with_sources:
         added = read_files(with_sources, max_bytes=max_bytes, added_to=namespace, on_read=on_read)
+        _require_templates(added)
         snapshot = replace(
             snapshot.with_objects(
                 _over(snapshot, o) for items in added.objects.values() for o in items.values()
@@ -121,6 +125,18 @@ def apply_what_if(  # noqa: PLR0913 - each is an option
     return replace(
         snapshot, has_what_if_changes=snapshot.has_what_if_changes or bool(with_sources or without)
     )
+
+
+def _require_templates(added: Snapshot) -> None:
+    """Raise KschedxError for a patch, whose empty pods would fit anywhere."""
+    for kind in (Deployment, StatefulSet, DaemonSet):
+        for key, item in added.all(kind).items():
+            if not item.template.spec.containers:
+                raise KschedxError(
+                    "incomplete-manifest",
+                    f"{added.sources[kind, key]}: {kind.kind_name} {key} has no containers",
+                    hint="--with replaces the whole object, so give all of it",
+                )
 
 
 def _over(snapshot: Snapshot, item: Object) -> Object:
