@@ -59,6 +59,7 @@ from kschedx.simulate.change import waits_for_deletion
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.facts import Basis
 from kschedx.simulate.effect import Effect
+from kschedx.simulate.new_pod_doubts import doubt_new_pods
 from kschedx.simulate.orders import MAX_RUNS, Choices, Exploration, explore, share_for
 from kschedx.simulate.rollout import Rollout, SimulatedRollout
 from kschedx.simulate.sampling import Sampled, sample_effects
@@ -282,7 +283,7 @@ def _explore(rollout: Rollout, options: UpgradeOptions) -> Exploration[Simulated
 def _add_doubts(worst: SimulatedRollout, best: SimulatedRollout) -> None:
     """Mark the worst run as not checked, if its end rests on something unknown."""
     if worst.succeeds:
-        worst.world.doubt_new_pods([worst.rollout.owner])
+        doubt_new_pods(worst.world, [worst.rollout.owner])
     if worst.succeeds == best.succeeds:
         worst.doubt_taint_evictions()
         worst.doubt_undecided_pods()

@@ -8,9 +8,8 @@ from kschedx.base.record import Record
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.pod_view import PodView
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.policy import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.simulate.unready_pods import Recovery
-from kschedx.simulate.world import World
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy, World
 
 
 class Conditions(Record):

@@ -36,11 +36,10 @@ from kschedx.simulate.events import SimulationEvent
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.other_pods import Anyway, doubt_if_they_matter, set_aside_undecided
-from kschedx.simulate.policy import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.simulate.run import Result, run
 from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.unready_pods import Recovery
-from kschedx.simulate.world import World
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy, World
 from kschedx.snapshot.snapshot import Snapshot
 
 

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Callable, Hashable, Iterable
 from functools import partial
 from operator import attrgetter
-from typing import Any, Final, TypeVar
+from typing import Any, ClassVar, Final, TypeVar
 
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
@@ -17,20 +17,18 @@ from kschedx.api.pod import Pod, PodCondition
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
 from kschedx.autoscalers.scale_up import ScaleUp
-from kschedx.base.record import cached_property, replace
+from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.work import Units, charge, stop_if_out_of_work
 from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import release_devices, with_claims
-from kschedx.cluster.missing_facts import missing_fact
 from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import QuotaRefusal
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.simulation import Unknown
 from kschedx.engine.queue import Change, PodEvent
 from kschedx.simulate.admission import SimulatedAdmission
 from kschedx.simulate.attachments import Attachments
@@ -53,7 +51,6 @@ from kschedx.simulate.events import (
 from kschedx.simulate.held_pods import why_held_is_unknown
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import RACING_KINDS, Choices, Race
-from kschedx.simulate.policy import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.simulate.scheduler_cache import SchedulerCache
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.simulate.webhook_endpoints import WebhookEndpoints
@@ -67,6 +64,30 @@ MIN_REPORTED_BACKOFF_SECONDS: Final = 10
 A controller backs off when a ResourceQuota rejects its pods. Only the time from when quota becomes
 free until the next retry counts.
 """
+
+
+class SchedulingPolicy(Record):
+    """Hooks that control how the simulated scheduler reacts to pod changes.
+
+    They are called when a pod leaves a node or is assigned to one. This base class behaves like the
+    real scheduler.
+    """
+
+    name: ClassVar[str] = "today"
+
+    def rank(self, world: World, pod: PodView) -> int:
+        """Return the pod's queue rank. Lower ranks are scheduled first, regardless of priority."""
+        return 0
+
+    def on_removed(self, world: World, live: LivePod) -> None:
+        """React to a pod that has left its node. By default, retry the pending pods."""
+        world.wake(live)
+
+    def on_assumed(self, world: World, live: LivePod) -> None:
+        """React to a pod that has been assigned to a node. By default, do nothing."""
+
+
+DEFAULT_POLICY: Final = SchedulingPolicy()
 
 
 class World:
@@ -247,18 +268,6 @@ class World:
         self.doubts[live.uid] = why
         if self.store.workload_of(live) in self.watched:
             self.not_checked[live.key] = why
-
-    def doubt_new_pods(self, workloads: Iterable[Owner | None]) -> None:
-        """Mark workloads as not checked if their real pods may fare worse than simulated ones."""
-        created = {event.workload: event.pod for event in self.events if event.code == "created"}
-        for owner in filter(None, dict.fromkeys(workloads)):
-            live, item = created.get(owner), self.store.workloads.get(owner)
-            missing = missing_fact(live.pod, item or live.pod, self.snapshot) if live else ""
-            if why := missing or self.actors.doubt(owner):
-                self.not_checked[str(owner)] = why
-        for live, served in self.webhooks.doubted:
-            why = Unknown.WEBHOOK_ADMITS_ITSELF.of(served.webhook.name)
-            self.not_checked[str(self.store.workload_of(live) or live.key)] = why
 
     def simulates(self, owner: Owner) -> bool:
         """Whether the workload `owner` exists in the simulation, so that its controller runs."""

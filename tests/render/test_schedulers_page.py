@@ -20,8 +20,8 @@ from kschedx.schedulers.factory import ENGINES, release_of
 from kschedx.schedulers.legacy.policy import DEFAULT_PRIORITIES, OPTIONAL_PRIORITIES, PREDICATES
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.orders import explore
-from kschedx.simulate.policy import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.simulate.rollout import Rollout
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy
 from tests.loading import load
 
 PAGE: Final = Path(__file__).parents[2] / "docs" / "reference" / "schedulers.md"

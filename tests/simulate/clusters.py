@@ -25,8 +25,8 @@ from kschedx.scenarios.drain.maintenance import (
 from kschedx.scenarios.rollout.policies import Hold, Reserve
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.orders import Choices
-from kschedx.simulate.policy import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.simulate.rollout import Rollout, SimulatedRollout
+from kschedx.simulate.world import DEFAULT_POLICY, SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.builders import setup as setup_of

@@ -18,8 +18,8 @@ from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.schedulers.kube.configuration import API_VERSION, KIND, parse_configuration
 from kschedx.schedulers.kube.cycle import KubeScheduler
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.simulate.policy import SchedulingPolicy
 from kschedx.simulate.rollout import Rollout
+from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import control_plane
 from tests.laws import conditional_law, share_of

@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.cluster.revisions import with_restart_annotation
 from kschedx.render.json import render_json
-from kschedx.simulate.policy import SchedulingPolicy
 from kschedx.simulate.rollout import SimulatedRollout
+from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.laws import share_of
 from tests.simulate.clusters import (

@@ -12,8 +12,8 @@ from kschedx.scenarios.rollout.change import with_replicas, with_requests
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.policies import Hold, Reserve
 from kschedx.scenarios.rollout.report import RolloutOutcome
-from kschedx.simulate.policy import SchedulingPolicy
 from kschedx.simulate.rollout import SimulatedRollout
+from kschedx.simulate.world import SchedulingPolicy
 from kschedx.snapshot.snapshot import Snapshot
 from tests.simulate.clusters import (
     cluster,

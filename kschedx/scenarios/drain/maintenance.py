@@ -41,6 +41,7 @@ from kschedx.simulate.events import CLIENT, SimulationEvent
 from kschedx.simulate.eviction import EvictionApi
 from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.simulate.live_pod import LivePod
+from kschedx.simulate.new_pod_doubts import doubt_new_pods
 from kschedx.simulate.orders import Choices
 from kschedx.simulate.other_pods import Anyway, doubt_if_they_matter, set_aside_undecided
 from kschedx.simulate.run import Result, run
@@ -204,7 +205,7 @@ class SimulatedMaintenance(Record, dict=True):
     @classmethod
     def of(cls, plan: Maintenance, result: Result, end: DrainEnd) -> SimulatedMaintenance:
         world = result.world
-        world.doubt_new_pods(event.workload for event in world.events if event.code == "ready")
+        doubt_new_pods(world, (event.workload for event in world.events if event.code == "ready"))
         set_aside_undecided(world)
         return cls(plan, result, end.drained, end.steps, end.operators, end.unfinished)
 

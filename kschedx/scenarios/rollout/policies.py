@@ -14,8 +14,7 @@ from kschedx.scenarios.rollout.report import PolicyOutcome, RolloutOutcome
 from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.controllers.statefulset import stateful_set_revisions
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.policy import SchedulingPolicy
-from kschedx.simulate.world import World
+from kschedx.simulate.world import SchedulingPolicy, World
 
 
 def _has_old_revision(world: World, live: LivePod) -> bool:

@@ -35,8 +35,8 @@ from kschedx.scenarios.rollout.report import NewPod, RolloutRun, Undo
 from kschedx.simulate.change import DeletePods, Settle
 from kschedx.simulate.controllers.templates import pod_from_template
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.policy import SchedulingPolicy
 from kschedx.simulate.rollout import SimulatedRollout
+from kschedx.simulate.world import SchedulingPolicy
 
 if TYPE_CHECKING:
     from kschedx.explain.investigation import Investigation

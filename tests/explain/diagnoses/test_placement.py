@@ -104,7 +104,7 @@ def test_labels_that_no_node_has_together_are_not_called_missing() -> None:
     nodes = node("n1", labels={"a": "1"}), node("n2", labels={"b": "2"})
     card = parts_of(explained(*nodes, selecting({"a": "1", "b": "2"})))
 
-    assert card.lacks({"verdict": "all of its rules", "Needs": ("a=1", "b=2")}) == []
+    assert card.lacks({"verdict": "both a=1 and b=2", "Needs": ("a=1", "b=2")}) == []
 
 
 def test_node_whose_hostname_label_differs_from_its_name_is_not_called_missing() -> None:
