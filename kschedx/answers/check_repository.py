@@ -13,18 +13,18 @@ from kschedx.base.words import OnProgress, join_all, join_names, no_progress
 from kschedx.check.delivery import ManifestChange
 from kschedx.check.findings import CheckOutcome, Finding
 from kschedx.reports.check import CheckReport, Coverage
+from kschedx.repository.accounts import parts_of
+from kschedx.repository.changed_files import unaccounted_files
+from kschedx.repository.clusters import Cluster, clusters_of, variants_of_named
+from kschedx.repository.deployment import DeployedParts
+from kschedx.repository.manifest_reader import ManifestReader
+from kschedx.repository.origins import Origins
+from kschedx.repository.patches import Patcher
+from kschedx.repository.rendering import Renderer
+from kschedx.repository.repository import Repository
+from kschedx.repository.tree import Tree
 from kschedx.rows.row import Label, Row
 from kschedx.snapshot.files.manifests import Manifests
-from kschedx.snapshot.repository.accounts import parts_of
-from kschedx.snapshot.repository.changed_files import unaccounted_files
-from kschedx.snapshot.repository.clusters import Cluster, clusters_of, variants_of_named
-from kschedx.snapshot.repository.deployment import DeployedParts
-from kschedx.snapshot.repository.manifest_reader import ManifestReader
-from kschedx.snapshot.repository.origins import Origins
-from kschedx.snapshot.repository.patches import Patcher
-from kschedx.snapshot.repository.rendering import Renderer
-from kschedx.snapshot.repository.repository import Repository
-from kschedx.snapshot.repository.tree import Tree
 
 T = TypeVar("T")
 

@@ -12,13 +12,13 @@ from kschedx.base.words import join_all
 from kschedx.check.findings import Finding
 from kschedx.fixes.edits.edit import Step
 from kschedx.fixes.fix import Fix
+from kschedx.repository.builds import Name, PlainFiles
+from kschedx.repository.clusters import Cluster
+from kschedx.repository.origins import Edits, Origins, Place, Subject, find_subject
+from kschedx.repository.patches import Patcher, Wish
+from kschedx.repository.plain_values import ABSENT, scalars, value_in, written
 from kschedx.rows.row import Label, Row
 from kschedx.snapshot.files.field_path import Address, ManifestField
-from kschedx.snapshot.repository.builds import Name, PlainFiles
-from kschedx.snapshot.repository.clusters import Cluster
-from kschedx.snapshot.repository.origins import Edits, Origins, Place, Subject, find_subject
-from kschedx.snapshot.repository.patches import Patcher, Wish
-from kschedx.snapshot.repository.plain_values import ABSENT, scalars, value_in, written
 from kschedx.snapshot.snapshot import Source
 
 _WITHOUT_SECRETS: Final = frozenset(

@@ -12,9 +12,9 @@ from kschedx.base.words import has_hidden_characters, join_names
 from kschedx.check.delivery import ManifestChange
 from kschedx.check.findings import Finding, Severity
 from kschedx.reports.check import CheckReport
-from kschedx.snapshot.repository.clusters import Cluster
-from kschedx.snapshot.repository.origins import Edits
-from kschedx.snapshot.repository.patches import unified_diff
+from kschedx.repository.clusters import Cluster
+from kschedx.repository.origins import Edits
+from kschedx.repository.patches import unified_diff
 
 Check = Callable[[ManifestChange], CheckReport]
 _Findings = Mapping[tuple[str, object], Finding]

@@ -87,7 +87,7 @@ class CheckRun(Record, dict=True):
                 base = self._plain(list(read_all(self.base, is_excluded=self._is_excluded_in_base)))
         change = ManifestChange(manifests or Manifests(), base, self.prune, self.server_side)
         if manifests is None:
-            from kschedx.snapshot.repository.programs import stopped_by_signals
+            from kschedx.repository.programs import stopped_by_signals
 
             with stopped_by_signals():
                 return self._repository_answer(found, change, rendering)
@@ -124,7 +124,7 @@ class CheckRun(Record, dict=True):
         self, found: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
     ) -> "tuple[CheckReport, RepositoryPatch | None]":
         from kschedx.answers.check_repository import RenderedRepository, RepositoryQuestion
-        from kschedx.snapshot.repository.repository import Repository, RepositoryOptions
+        from kschedx.repository.repository import Repository, RepositoryOptions
 
         values = [document for path in rendering.values or () for document in documents(path)]
         options = RepositoryOptions(

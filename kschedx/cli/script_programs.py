@@ -10,9 +10,9 @@ from kschedx.cli.options import Sources
 
 if TYPE_CHECKING:
     from kschedx.releases.reader import HelmReader
+    from kschedx.repository.workstation import Workstation
     from kschedx.scenarios.script.reader import Script
     from kschedx.scenarios.script.shell import Line
-    from kschedx.snapshot.repository.workstation import Workstation
 
 
 class ScriptPrograms:
@@ -24,7 +24,7 @@ class ScriptPrograms:
 
     @cached_property
     def _workstation(self) -> Workstation:
-        from kschedx.snapshot.repository.workstation import Workstation
+        from kschedx.repository.workstation import Workstation
 
         return Workstation(may_download=self._may_download)
 
@@ -45,8 +45,8 @@ class ScriptPrograms:
 
     def kustomization(self, folder: str) -> list[dict[str, Any]]:
         from kschedx.api.release import DEFAULT, parse_release
+        from kschedx.repository.problems import NotRenderedError
         from kschedx.scenarios.script.errors import UnreadableError
-        from kschedx.snapshot.repository.problems import NotRenderedError
 
         try:
             return self._workstation.kustomization(folder, parse_release(f"1.{DEFAULT}"))

@@ -19,6 +19,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import HELM
 from kschedx.fixes.commands import kschedx
 from kschedx.releases.revisions import Content
+from kschedx.repository.builds import mappings
 from kschedx.scenarios.script.commands import WriteManifests
 from kschedx.scenarios.script.contents import contents_after_write
 from kschedx.scenarios.script.errors import RefusedError
@@ -29,7 +30,6 @@ from kschedx.scenarios.script.treatment import Treatment
 from kschedx.snapshot.admission.merge import merge_manifest, overwritten_fields, union
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import APPLIED, MERGED, Kind
-from kschedx.snapshot.repository.builds import mappings
 from kschedx.snapshot.snapshot import Contents, key_of
 
 _NODE_PORTS: Final = range(30000, 32768)

@@ -43,6 +43,7 @@ from kschedx.releases.revisions import (
     metadata_of,
     stored_object,
 )
+from kschedx.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.scenarios.script.commands import (
     ChangingCommand,
     Command,
@@ -58,7 +59,6 @@ from kschedx.scenarios.script.selection import Named, Selection, named_in
 from kschedx.scenarios.script.server import Server
 from kschedx.snapshot.admission.field_owners import field_owners
 from kschedx.snapshot.kinds import BY_TYPE, Kind
-from kschedx.snapshot.repository.problems import NotRenderedError, OutOfReachError
 
 Parts = Generator[Command, None, bool]
 """Some parts of a command. The result is whether they have succeeded."""

@@ -7,12 +7,12 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.check.delivery import IN_RELEASES, is_in_release
 from kschedx.cluster.references import ObjectName
 from kschedx.releases.revisions import ReleaseName, RenderedRevision, Revision, stored_object
+from kschedx.repository.masking import safe_message
+from kschedx.repository.workstation import Workstation
 from kschedx.scenarios.script.errors import RefusedError, UndecidedError
 from kschedx.scenarios.script.selection import Named
 from kschedx.scenarios.script.server import Server
 from kschedx.snapshot.other_objects import is_custom
-from kschedx.snapshot.repository.masking import safe_message
-from kschedx.snapshot.repository.workstation import Workstation
 
 UNKNOWN_KIND: Final = lazy_compile(r'no matches for kind "(\w+)" in version "([\w./-]+)"')
 _FOREIGN: Final = lazy_compile(r'(\w+) "([\w.:-]+)" in namespace "([\w-]*)" exists and cannot be')

@@ -12,12 +12,12 @@ from kschedx.releases.commands import HelmCommand
 from kschedx.releases.flags import CHANGING_VERBS, parse_helm
 from kschedx.releases.rendering import Renderer
 from kschedx.releases.revisions import History, InstalledRevision, ReleaseName
+from kschedx.repository.workstation import Workstation
 from kschedx.scenarios.script.commands import Command
 from kschedx.scenarios.script.errors import UnreadableError
 from kschedx.scenarios.script.flags import Call
 from kschedx.scenarios.script.reader import Script, seconds_in
 from kschedx.scenarios.script.shell import Line
-from kschedx.snapshot.repository.workstation import Workstation
 
 _DEFAULT_TIMEOUT: Final = "5m"
 _FLAG_OF_VARIABLE: Final = {"HELM_NAMESPACE": "namespace", "HELM_KUBECONTEXT": "kube-context"}

@@ -24,17 +24,17 @@ from kschedx.releases.revisions import (
     Revision,
     Values,
 )
+from kschedx.repository.builds import Name, first_mapping
+from kschedx.repository.charts import Chart
+from kschedx.repository.helm import HelmBuild
+from kschedx.repository.problems import RenderError
+from kschedx.repository.programs import ProgramError, find_program, stopped_by_signals
+from kschedx.repository.tree import File
+from kschedx.repository.workstation import Workstation
 from kschedx.scenarios.script.errors import RefusedError, UndecidedError
 from kschedx.scenarios.script.flags import Call
 from kschedx.snapshot.files.unrendered import CHART
 from kschedx.snapshot.other_objects import is_custom
-from kschedx.snapshot.repository.builds import Name, first_mapping
-from kschedx.snapshot.repository.charts import Chart
-from kschedx.snapshot.repository.helm import HelmBuild
-from kschedx.snapshot.repository.problems import RenderError
-from kschedx.snapshot.repository.programs import ProgramError, find_program, stopped_by_signals
-from kschedx.snapshot.repository.tree import File
-from kschedx.snapshot.repository.workstation import Workstation
 from kschedx.snapshot.snapshot import Source
 
 _REVISION: Final = lazy_compile(rb"(?<![\w)])(\$\w*)?(\.\w+)*\.Release\.Revision\b")

@@ -15,6 +15,9 @@ from kschedx.ecosystem.deploy_tools import (
     RELEASE_NAMESPACE,
     words_of,
 )
+from kschedx.repository.builds import as_json, items_in, mapping, mappings
+from kschedx.repository.tree import File
+from kschedx.repository.workstation import Workstation
 from kschedx.scenarios.script.errors import UndecidedError
 from kschedx.scenarios.script.selection import Named, named_in
 from kschedx.snapshot.custom_resources import value_at
@@ -22,9 +25,6 @@ from kschedx.snapshot.files.hooks import HookRules
 from kschedx.snapshot.files.manifests import Manifests, manifests_of
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.kinds import Kind
-from kschedx.snapshot.repository.builds import as_json, items_in, mapping, mappings
-from kschedx.snapshot.repository.tree import File
-from kschedx.snapshot.repository.workstation import Workstation
 from kschedx.snapshot.snapshot import Snapshot
 
 DEPLOYED: Final = "deployed"

@@ -5,8 +5,8 @@ from pathlib import Path
 
 import pytest
 
+from kschedx.repository.rendering import Renderer
 from kschedx.snapshot.files.yaml_values import read_value
-from kschedx.snapshot.repository.rendering import Renderer
 from tests.cli.action import act
 from tests.repository.trees import (
     FINE,

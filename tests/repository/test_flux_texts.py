@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.snapshot.repository.git import repository_name
-from kschedx.snapshot.repository.variables import Variables
+from kschedx.repository.git import repository_name
+from kschedx.repository.variables import Variables
 
 VALUES = {"A": "prod-eu.1", "EMPTY": "", "SECRET": None}
 

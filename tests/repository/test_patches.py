@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from kschedx.repository.plain_values import with_operations
 from kschedx.snapshot.files.yaml_values import documents
-from kschedx.snapshot.repository.plain_values import with_operations
 from tests.check.sets import node
 from tests.repository.trees import (
     CLUSTER,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.snapshot.repository.source_fields import FIELDS, unread_fields
+from kschedx.repository.source_fields import FIELDS, unread_fields
 from tests.repository.schemas import SCHEMAS, with_field
 
 GENERATORS = """clusterDecisionResource clusters git.template list.elementsYaml list.template merge

@@ -13,8 +13,8 @@ from pathlib import Path
 
 import pytest
 
-from kschedx.snapshot.repository import charts, programs
-from kschedx.snapshot.repository.masking import masked, safe_message
+from kschedx.repository import charts, programs
+from kschedx.repository.masking import masked, safe_message
 from tests.repository.trees import (
     FINE,
     TEMPLATE,

@@ -2,8 +2,8 @@
 
 import pytest
 
-from kschedx.snapshot.repository.plain_values import ABSENT
-from kschedx.snapshot.repository.yaml_edits import Block, NotEditableError, with_value
+from kschedx.repository.plain_values import ABSENT
+from kschedx.repository.yaml_edits import Block, NotEditableError, with_value
 
 EDITS = {
     "comments": ("# a\na:\n  b: 1  # why\n# c\n", "a.b", 2, "# a\na:\n  b: 2  # why\n# c\n"),

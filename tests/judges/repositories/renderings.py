@@ -14,10 +14,10 @@ from pathlib import Path
 from typing import Any
 
 from kschedx.api.release import Release
+from kschedx.repository.builds import Name
+from kschedx.repository.rendering import Rendering
+from kschedx.repository.repository import Repository, RepositoryOptions
 from kschedx.snapshot.files.manifests import manifest_documents
-from kschedx.snapshot.repository.builds import Name
-from kschedx.snapshot.repository.rendering import Rendering
-from kschedx.snapshot.repository.repository import Repository, RepositoryOptions
 from tests.judges.repositories.programs import (
     KUBERNETES,
     helm_template,

@@ -15,17 +15,17 @@ from typing import Any, Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.path_patterns import matches
 from kschedx.ecosystem.custom_resources import text_at
+from kschedx.repository.application_sets import ACTION, Expansion, Parameters
+from kschedx.repository.builds import Item, mapping, mappings, texts
+from kschedx.repository.charts import local_chart
+from kschedx.repository.context import Context, Tools
+from kschedx.repository.flux_sources import OWN_NAME
+from kschedx.repository.git import repository_name
+from kschedx.repository.kustomize import files_of_kustomization
+from kschedx.repository.problems import NotRenderedError
+from kschedx.repository.tree import ROOT, File, Tree, content_of, parent_of, within
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.unrendered import CHART_FILE, VARIABLE
-from kschedx.snapshot.repository.application_sets import ACTION, Expansion, Parameters
-from kschedx.snapshot.repository.builds import Item, mapping, mappings, texts
-from kschedx.snapshot.repository.charts import local_chart
-from kschedx.snapshot.repository.context import Context, Tools
-from kschedx.snapshot.repository.flux_sources import OWN_NAME
-from kschedx.snapshot.repository.git import repository_name
-from kschedx.snapshot.repository.kustomize import files_of_kustomization
-from kschedx.snapshot.repository.problems import NotRenderedError
-from kschedx.snapshot.repository.tree import ROOT, File, Tree, content_of, parent_of, within
 
 _ANYTHING: Final = "**"
 _MAX_PATTERNS: Final = 1_000

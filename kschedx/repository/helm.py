@@ -11,19 +11,17 @@ from kschedx.api.release import Release
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import cached_property, replace
 from kschedx.ecosystem.custom_resources import text_at
-from kschedx.snapshot.admission.update_rules import served_kinds
-from kschedx.snapshot.files.unrendered import CHART
-from kschedx.snapshot.repository.builds import Build, Item, first_mapping, items_in, merged, texts
-from kschedx.snapshot.repository.charts import VALUES_FILE, Chart
-from kschedx.snapshot.repository.downloads import Downloads
-from kschedx.snapshot.repository.plain_values import differences
-from kschedx.snapshot.repository.problems import (
+from kschedx.repository.builds import Build, Item, first_mapping, items_in, merged, texts
+from kschedx.repository.charts import VALUES_FILE, Chart
+from kschedx.repository.downloads import Downloads
+from kschedx.repository.plain_values import differences
+from kschedx.repository.problems import (
     UNKNOWN_VARIABLE,
     OutOfReachError,
     RenderError,
     SetupError,
 )
-from kschedx.snapshot.repository.programs import (
+from kschedx.repository.programs import (
     ProgramError,
     empty_environment,
     environment_of_user,
@@ -31,7 +29,9 @@ from kschedx.snapshot.repository.programs import (
     run,
     temporary_copy,
 )
-from kschedx.snapshot.repository.tree import File
+from kschedx.repository.tree import File
+from kschedx.snapshot.admission.update_rules import served_kinds
+from kschedx.snapshot.files.unrendered import CHART
 from kschedx.snapshot.snapshot import Source
 
 UNKNOWN_VALUE: Final = "not-known-to-kschedx"

@@ -9,7 +9,7 @@ from functools import cache
 from typing import Any, Final, NamedTuple
 
 from kschedx.base.words import agree, join_names, printable
-from kschedx.snapshot.repository.problems import OutOfReachError
+from kschedx.repository.problems import OutOfReachError
 
 
 class Fields(NamedTuple):

@@ -14,9 +14,7 @@ from kschedx.api.json_patch import Operation, escape_key
 from kschedx.base.record import Record, replace
 from kschedx.ecosystem.chart_values import VALUE_KEYS
 from kschedx.ecosystem.custom_resources import text_at
-from kschedx.snapshot.files.field_path import Address
-from kschedx.snapshot.files.unrendered import CHART, KUSTOMIZATION
-from kschedx.snapshot.repository.builds import (
+from kschedx.repository.builds import (
     Build,
     Item,
     Name,
@@ -25,13 +23,13 @@ from kschedx.snapshot.repository.builds import (
     mapping,
     merged,
 )
-from kschedx.snapshot.repository.charts import VALUES_FILE
-from kschedx.snapshot.repository.clusters import Part
-from kschedx.snapshot.repository.helm import HelmBuild
-from kschedx.snapshot.repository.kustomize import KustomizeBuild
-from kschedx.snapshot.repository.masking import masked, secrets_in
-from kschedx.snapshot.repository.origins import Edits, Origins, Subject
-from kschedx.snapshot.repository.plain_values import (
+from kschedx.repository.charts import VALUES_FILE
+from kschedx.repository.clusters import Part
+from kschedx.repository.helm import HelmBuild
+from kschedx.repository.kustomize import KustomizeBuild
+from kschedx.repository.masking import masked, secrets_in
+from kschedx.repository.origins import Edits, Origins, Subject
+from kschedx.repository.plain_values import (
     ABSENT,
     NewValue,
     differences,
@@ -41,17 +39,19 @@ from kschedx.snapshot.repository.plain_values import (
     with_part,
     written,
 )
-from kschedx.snapshot.repository.problems import NotRenderedError
-from kschedx.snapshot.repository.rendering import Output, Renderer, Rendering, run_changed
-from kschedx.snapshot.repository.roots import (
+from kschedx.repository.problems import NotRenderedError
+from kschedx.repository.rendering import Output, Renderer, Rendering, run_changed
+from kschedx.repository.roots import (
     ChartOptions,
     charts_around,
     find_roots,
     manifest_paths,
 )
-from kschedx.snapshot.repository.tree import File
-from kschedx.snapshot.repository.yaml_edits import Block, NotEditableError, scalar_like, with_value
-from kschedx.snapshot.repository.yaml_nodes import documents_of
+from kschedx.repository.tree import File
+from kschedx.repository.yaml_edits import Block, NotEditableError, scalar_like, with_value
+from kschedx.repository.yaml_nodes import documents_of
+from kschedx.snapshot.files.field_path import Address
+from kschedx.snapshot.files.unrendered import CHART, KUSTOMIZATION
 
 _Try = tuple[str, str, bool]
 """A file, its new text, and whether the change since the base has written what it replaces."""

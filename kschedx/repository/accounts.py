@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 
 from kschedx.base.record import Record, replace
+from kschedx.repository.builds import Build, Name
+from kschedx.repository.clusters import Cluster, shown_name
+from kschedx.repository.problems import ExcludedError
+from kschedx.repository.rendering import Output
+from kschedx.repository.repository import Rendered, Repository
+from kschedx.repository.roots import FOLDER, Root
+from kschedx.repository.tree import content_of, parent_of
 from kschedx.snapshot.files.repository_parts import PartState, RepositoryPart
 from kschedx.snapshot.files.unrendered import HELMFILE, declared_kinds
-from kschedx.snapshot.repository.builds import Build, Name
-from kschedx.snapshot.repository.clusters import Cluster, shown_name
-from kschedx.snapshot.repository.problems import ExcludedError
-from kschedx.snapshot.repository.rendering import Output
-from kschedx.snapshot.repository.repository import Rendered, Repository
-from kschedx.snapshot.repository.roots import FOLDER, Root
-from kschedx.snapshot.repository.tree import content_of, parent_of
 
 
 class _Account(Record):

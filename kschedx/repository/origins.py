@@ -13,13 +13,13 @@ from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
+from kschedx.repository.builds import Build, Item, Name
+from kschedx.repository.clusters import Cluster, Part
+from kschedx.repository.plain_values import value_in, written
+from kschedx.repository.problems import NotRenderedError
+from kschedx.repository.rendering import Output, Renderer, Rendering
+from kschedx.repository.repository import Repository
 from kschedx.snapshot.files.field_path import Address
-from kschedx.snapshot.repository.builds import Build, Item, Name
-from kschedx.snapshot.repository.clusters import Cluster, Part
-from kschedx.snapshot.repository.plain_values import value_in, written
-from kschedx.snapshot.repository.problems import NotRenderedError
-from kschedx.snapshot.repository.rendering import Output, Renderer, Rendering
-from kschedx.snapshot.repository.repository import Repository
 
 Edits = Mapping[str, bytes]
 """The new content of each changed file."""

@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.repository.plain_values import ABSENT, NewValue, with_part
+from kschedx.repository.yaml_nodes import Node, documents_of
 from kschedx.snapshot.files.convert import BOOLEAN_WORDS
 from kschedx.snapshot.files.field_path import Address
 from kschedx.snapshot.files.yaml_values import resolve
-from kschedx.snapshot.repository.plain_values import ABSENT, NewValue, with_part
-from kschedx.snapshot.repository.yaml_nodes import Node, documents_of
 
 _PLAIN: Final = lazy_compile(r"[A-Za-z0-9/][\w./%-]*")
 _COMPUTED: Final = lazy_compile(r"\$\{|\{\{|ENC\[")

@@ -9,16 +9,16 @@ from typing import Final
 from kschedx.base.errors import UsageError
 from kschedx.base.record import Record
 from kschedx.base.words import join_names, printable
+from kschedx.repository.builds import Build, Name, Unreachable
+from kschedx.repository.kustomize import KustomizeBuild
+from kschedx.repository.rendering import Output
+from kschedx.repository.repository import Rendered, Repository
+from kschedx.repository.roots import FILE, FOLDER, Root
+from kschedx.repository.tree import is_below
 from kschedx.snapshot.files.manifests import (
     has_pods,
 )
 from kschedx.snapshot.files.unrendered import CHART, HELMFILE, KUSTOMIZATION
-from kschedx.snapshot.repository.builds import Build, Name, Unreachable
-from kschedx.snapshot.repository.kustomize import KustomizeBuild
-from kschedx.snapshot.repository.rendering import Output
-from kschedx.snapshot.repository.repository import Rendered, Repository
-from kschedx.snapshot.repository.roots import FILE, FOLDER, Root
-from kschedx.snapshot.repository.tree import is_below
 
 _MAX_CHOICES: Final = 6
 

@@ -12,7 +12,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 from typing import Final
 
-from kschedx.snapshot.repository.problems import RenderError, SetupError
+from kschedx.repository.problems import RenderError, SetupError
 
 MAX_SECONDS: Final = 120
 MAX_OUTPUT_BYTES: Final = 64 << 20

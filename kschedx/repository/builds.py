@@ -16,15 +16,15 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.ecosystem.deploy_tools import SYNC_OPTIONS
+from kschedx.repository.downloads import Downloads
+from kschedx.repository.masking import safe_message, secrets_in
+from kschedx.repository.problems import NotRenderedError, RenderError
+from kschedx.repository.programs import ProgramError
+from kschedx.repository.tree import File
 from kschedx.snapshot.admission.update_rules import served_kinds
 from kschedx.snapshot.files.sources import in_utf_8
 from kschedx.snapshot.files.unrendered import declares_builds
 from kschedx.snapshot.files.yaml_values import YamlDocument, documents
-from kschedx.snapshot.repository.downloads import Downloads
-from kschedx.snapshot.repository.masking import safe_message, secrets_in
-from kschedx.snapshot.repository.problems import NotRenderedError, RenderError
-from kschedx.snapshot.repository.programs import ProgramError
-from kschedx.snapshot.repository.tree import File
 from kschedx.snapshot.snapshot import Source
 
 _DECLARES_BUILDS: Final = lazy_compile(

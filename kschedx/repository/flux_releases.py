@@ -14,9 +14,7 @@ from typing import Any, Final
 from kschedx.base.record import replace
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.ecosystem.deploy_tools import FLUX_RELEASE, HELM_HOOK, RELEASE_NAME
-from kschedx.snapshot.custom_resources import steps_of, value_at
-from kschedx.snapshot.files.unrendered import KUSTOMIZATION_FILES
-from kschedx.snapshot.repository.builds import (
+from kschedx.repository.builds import (
     Build,
     Item,
     as_json,
@@ -26,23 +24,25 @@ from kschedx.snapshot.repository.builds import (
     mappings,
     texts,
 )
-from kschedx.snapshot.repository.charts import VALUES_FILE, Chart, local_chart, remote_chart
-from kschedx.snapshot.repository.context import Context, source_path
-from kschedx.snapshot.repository.downloads import Downloads, RemoteChart
-from kschedx.snapshot.repository.flux import destination_of, marks_of, patches_of
-from kschedx.snapshot.repository.flux_sources import (
+from kschedx.repository.charts import VALUES_FILE, Chart, local_chart, remote_chart
+from kschedx.repository.context import Context, source_path
+from kschedx.repository.downloads import Downloads, RemoteChart
+from kschedx.repository.flux import destination_of, marks_of, patches_of
+from kschedx.repository.flux_sources import (
     content_of,
     find_source,
     is_taken_as_absent,
     referenced,
     source_tree,
 )
-from kschedx.snapshot.repository.helm import UNKNOWN_VALUE, HelmBuild
-from kschedx.snapshot.repository.kustomize import as_documents, kustomize
-from kschedx.snapshot.repository.plain_values import value_in, with_part
-from kschedx.snapshot.repository.problems import OutOfReachError, RenderError
-from kschedx.snapshot.repository.programs import ProgramError
-from kschedx.snapshot.repository.tree import ROOT, File
+from kschedx.repository.helm import UNKNOWN_VALUE, HelmBuild
+from kschedx.repository.kustomize import as_documents, kustomize
+from kschedx.repository.plain_values import value_in, with_part
+from kschedx.repository.problems import OutOfReachError, RenderError
+from kschedx.repository.programs import ProgramError
+from kschedx.repository.tree import ROOT, File
+from kschedx.snapshot.custom_resources import steps_of, value_at
+from kschedx.snapshot.files.unrendered import KUSTOMIZATION_FILES
 from kschedx.snapshot.snapshot import Source
 
 _MAX_RELEASE_NAME: Final = 53

@@ -13,10 +13,10 @@ from typing import Final
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.words import printable
-from kschedx.snapshot.repository.masking import safe_message
-from kschedx.snapshot.repository.problems import NotRenderedError, RenderError
-from kschedx.snapshot.repository.programs import ProgramError, find_program, run
-from kschedx.snapshot.repository.tree import Entry, File, ListedTree, Tree, content_of
+from kschedx.repository.masking import safe_message
+from kschedx.repository.problems import NotRenderedError, RenderError
+from kschedx.repository.programs import ProgramError, find_program, run
+from kschedx.repository.tree import Entry, File, ListedTree, Tree, content_of
 
 _ENTRIES: Final = {b"100": Entry.FILE, b"120": Entry.LINK}
 """The entries by the start of their mode. A submodule is left out."""

@@ -22,17 +22,7 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import cached_property, field, replace
 from kschedx.base.words import agree, join_names, printable
 from kschedx.ecosystem.custom_resources import text_at
-from kschedx.snapshot.files.kustomization_paths import (
-    FILES,
-    FILES_OF_PLUGIN,
-    PLUGINS,
-    RESOURCES,
-    settings_in,
-    texts_in,
-)
-from kschedx.snapshot.files.sources import ENCRYPTED, is_encrypted
-from kschedx.snapshot.files.unrendered import KUSTOMIZATION, KUSTOMIZATION_FILES, tool_for
-from kschedx.snapshot.repository.builds import (
+from kschedx.repository.builds import (
     Build,
     Gap,
     Item,
@@ -47,26 +37,36 @@ from kschedx.snapshot.repository.builds import (
     parsed,
     texts,
 )
-from kschedx.snapshot.repository.charts import VALUES_FILE, local_chart, remote_chart
-from kschedx.snapshot.repository.downloads import Downloads, RemoteChart
-from kschedx.snapshot.repository.helm import HelmBuild, capability_options
-from kschedx.snapshot.repository.optional_patches import with_optional_patches
-from kschedx.snapshot.repository.problems import (
+from kschedx.repository.charts import VALUES_FILE, local_chart, remote_chart
+from kschedx.repository.downloads import Downloads, RemoteChart
+from kschedx.repository.helm import HelmBuild, capability_options
+from kschedx.repository.optional_patches import with_optional_patches
+from kschedx.repository.problems import (
     UNKNOWN_VARIABLE,
     NotRenderedError,
     OutOfReachError,
     RenderError,
 )
-from kschedx.snapshot.repository.programs import (
+from kschedx.repository.programs import (
     ProgramError,
     empty_environment,
     find_program,
     run,
     temporary_copy,
 )
-from kschedx.snapshot.repository.source_fields import require_read, spelling, unread_fields
-from kschedx.snapshot.repository.tree import ROOT, File, IgnoringTree, Tree, parent_of, within
-from kschedx.snapshot.repository.variables import Variables
+from kschedx.repository.source_fields import require_read, spelling, unread_fields
+from kschedx.repository.tree import ROOT, File, IgnoringTree, Tree, parent_of, within
+from kschedx.repository.variables import Variables
+from kschedx.snapshot.files.kustomization_paths import (
+    FILES,
+    FILES_OF_PLUGIN,
+    PLUGINS,
+    RESOURCES,
+    settings_in,
+    texts_in,
+)
+from kschedx.snapshot.files.sources import ENCRYPTED, is_encrypted
+from kschedx.snapshot.files.unrendered import KUSTOMIZATION, KUSTOMIZATION_FILES, tool_for
 from kschedx.snapshot.snapshot import Source
 
 _ORIGIN: Final = "config.kubernetes.io/origin"

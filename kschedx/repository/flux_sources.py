@@ -16,12 +16,12 @@ from typing import Any, Final
 from kschedx.base.path_patterns import matches
 from kschedx.base.words import printable
 from kschedx.ecosystem.custom_resources import text_at
-from kschedx.snapshot.repository.builds import Item, Name, mapping, mappings, texts
-from kschedx.snapshot.repository.context import Context
-from kschedx.snapshot.repository.plain_values import written
-from kschedx.snapshot.repository.problems import OutOfReachError, RenderError
-from kschedx.snapshot.repository.source_fields import require_read
-from kschedx.snapshot.repository.tree import ROOT, CopiedTree, IgnoringTree, Tree, within
+from kschedx.repository.builds import Item, Name, mapping, mappings, texts
+from kschedx.repository.context import Context
+from kschedx.repository.plain_values import written
+from kschedx.repository.problems import OutOfReachError, RenderError
+from kschedx.repository.source_fields import require_read
+from kschedx.repository.tree import ROOT, CopiedTree, IgnoringTree, Tree, within
 
 OWN_NAME: Final = "flux-system"
 """The GitRepository that Flux's installation creates, so that the repository may lack it."""

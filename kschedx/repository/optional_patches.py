@@ -9,8 +9,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from kschedx.ecosystem.custom_resources import text_at
-from kschedx.snapshot.repository.builds import as_json, items_in, mappings, texts
-from kschedx.snapshot.repository.tree import parent_of, within
+from kschedx.repository.builds import as_json, items_in, mappings, texts
+from kschedx.repository.tree import parent_of, within
 
 
 def with_optional_patches(path: str, files: Mapping[str, bytes]) -> bytes:

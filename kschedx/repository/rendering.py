@@ -11,22 +11,22 @@ from itertools import count
 from typing import Final
 
 from kschedx.base.record import Record, replace
-from kschedx.snapshot.files.sources import ENCRYPTED
-from kschedx.snapshot.files.unrendered import CHART
-from kschedx.snapshot.repository import application_sets, argo_cd, flux, flux_releases, flux_sources
-from kschedx.snapshot.repository.builds import Build, Item, Name, Unreachable, mappings
-from kschedx.snapshot.repository.context import Context, NotYetError, Tools
-from kschedx.snapshot.repository.helm import HelmBuild
-from kschedx.snapshot.repository.kustomize import KustomizeBuild
-from kschedx.snapshot.repository.problems import (
+from kschedx.repository import application_sets, argo_cd, flux, flux_releases, flux_sources
+from kschedx.repository.builds import Build, Item, Name, Unreachable, mappings
+from kschedx.repository.context import Context, NotYetError, Tools
+from kschedx.repository.helm import HelmBuild
+from kschedx.repository.kustomize import KustomizeBuild
+from kschedx.repository.problems import (
     ExcludedError,
     NotRenderedError,
     OutOfReachError,
     RenderError,
 )
-from kschedx.snapshot.repository.references import folders_of, watched_files
-from kschedx.snapshot.repository.source_fields import require_read
-from kschedx.snapshot.repository.tree import Tree
+from kschedx.repository.references import folders_of, watched_files
+from kschedx.repository.source_fields import require_read
+from kschedx.repository.tree import Tree
+from kschedx.snapshot.files.sources import ENCRYPTED
+from kschedx.snapshot.files.unrendered import CHART
 from kschedx.snapshot.snapshot import Source
 
 DECLARATIONS: Final[Mapping[tuple[str, str], Callable[[Item, Source, Context], list[Build]]]] = {

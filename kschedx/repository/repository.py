@@ -13,30 +13,21 @@ from kschedx.api.release import Release
 from kschedx.base.errors import UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, printable
-from kschedx.snapshot.files.exclusions import Exclusions
-from kschedx.snapshot.files.sources import Document, repository_around
-from kschedx.snapshot.files.unrendered import (
-    CHART,
-    HELMFILE,
-    declared_kinds,
-    marker_files,
-    tool_for,
-)
-from kschedx.snapshot.repository.builds import Build, Item, Name, PlainFiles, Unreachable
-from kschedx.snapshot.repository.context import Tools
-from kschedx.snapshot.repository.downloads import Downloads
-from kschedx.snapshot.repository.git import Commit, base_commit, own_branches, remotes_of
-from kschedx.snapshot.repository.kustomize import KustomizeBuild
-from kschedx.snapshot.repository.problems import NotRenderedError, SetupError
-from kschedx.snapshot.repository.references import references_of, references_of_template, refers_to
-from kschedx.snapshot.repository.rendering import (
+from kschedx.repository.builds import Build, Item, Name, PlainFiles, Unreachable
+from kschedx.repository.context import Tools
+from kschedx.repository.downloads import Downloads
+from kschedx.repository.git import Commit, base_commit, own_branches, remotes_of
+from kschedx.repository.kustomize import KustomizeBuild
+from kschedx.repository.problems import NotRenderedError, SetupError
+from kschedx.repository.references import references_of, references_of_template, refers_to
+from kschedx.repository.rendering import (
     DECLARATIONS,
     Output,
     Renderer,
     Rendering,
     run_changed,
 )
-from kschedx.snapshot.repository.roots import (
+from kschedx.repository.roots import (
     FILE,
     FOLDER,
     ChartOptions,
@@ -47,7 +38,7 @@ from kschedx.snapshot.repository.roots import (
     objects_in,
     sources_in,
 )
-from kschedx.snapshot.repository.tree import (
+from kschedx.repository.tree import (
     ROOT,
     EditedTree,
     Entry,
@@ -57,6 +48,15 @@ from kschedx.snapshot.repository.tree import (
     content_of,
     is_below,
     within,
+)
+from kschedx.snapshot.files.exclusions import Exclusions
+from kschedx.snapshot.files.sources import Document, repository_around
+from kschedx.snapshot.files.unrendered import (
+    CHART,
+    HELMFILE,
+    declared_kinds,
+    marker_files,
+    tool_for,
 )
 
 

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.api.json_patch import Operation, unescape_key
+from kschedx.repository.builds import as_json, listed, mapping
 from kschedx.snapshot.files.field_path import Address
-from kschedx.snapshot.repository.builds import as_json, listed, mapping
 
 ABSENT: Final[Any] = object()
 NewValue = tuple[Address, Any]

@@ -13,11 +13,10 @@ from typing import Any, Final, TypeVar
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
-from kschedx.snapshot.files.save import write
-from kschedx.snapshot.repository.git import Commit, git
-from kschedx.snapshot.repository.masking import safe_message, secrets_in
-from kschedx.snapshot.repository.problems import NotRenderedError, OutOfReachError, RenderError
-from kschedx.snapshot.repository.programs import (
+from kschedx.repository.git import Commit, git
+from kschedx.repository.masking import safe_message, secrets_in
+from kschedx.repository.problems import NotRenderedError, OutOfReachError, RenderError
+from kschedx.repository.programs import (
     MAX_SECONDS,
     ProgramError,
     empty_environment,
@@ -26,7 +25,8 @@ from kschedx.snapshot.repository.programs import (
     run,
     temporary_copy,
 )
-from kschedx.snapshot.repository.tree import MAX_FILE_BYTES, Tree
+from kschedx.repository.tree import MAX_FILE_BYTES, Tree
+from kschedx.snapshot.files.save import write
 
 _FOR_HELM: Final = (
     *("HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY", "http_proxy", "https_proxy", "no_proxy"),

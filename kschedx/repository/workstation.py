@@ -13,15 +13,13 @@ from pathlib import Path
 from typing import Any, Final
 
 from kschedx.api.release import Release
-from kschedx.snapshot.files.sources import repository_around
-from kschedx.snapshot.files.unrendered import KUSTOMIZATION
-from kschedx.snapshot.repository.builds import Name, as_json
-from kschedx.snapshot.repository.charts import Chart, local_chart, unpacked
-from kschedx.snapshot.repository.downloads import Downloads
-from kschedx.snapshot.repository.kustomize import Collector, kustomization_in
-from kschedx.snapshot.repository.masking import safe_message
-from kschedx.snapshot.repository.problems import OutOfReachError, RenderError
-from kschedx.snapshot.repository.programs import (
+from kschedx.repository.builds import Name, as_json
+from kschedx.repository.charts import Chart, local_chart, unpacked
+from kschedx.repository.downloads import Downloads
+from kschedx.repository.kustomize import Collector, kustomization_in
+from kschedx.repository.masking import safe_message
+from kschedx.repository.problems import OutOfReachError, RenderError
+from kschedx.repository.programs import (
     ProgramError,
     environment_of_user,
     find_program,
@@ -29,7 +27,9 @@ from kschedx.snapshot.repository.programs import (
     stopped_by_signals,
     temporary_copy,
 )
-from kschedx.snapshot.repository.tree import File, Tree, WorkTree
+from kschedx.repository.tree import File, Tree, WorkTree
+from kschedx.snapshot.files.sources import repository_around
+from kschedx.snapshot.files.unrendered import KUSTOMIZATION
 from kschedx.snapshot.snapshot import Source
 
 _EMPTY_CHART: Final = {"Chart.yaml": b"{apiVersion: v2, name: objects, version: 1.0.0}"}

@@ -10,6 +10,19 @@ from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.ecosystem.custom_resources import makes_pods
 from kschedx.ecosystem.deploy_tools import FLUX, FLUX_RELEASE
+from kschedx.repository.builds import Build, Item, Name, PlainFiles, as_json
+from kschedx.repository.clusters import Cluster, Part, shown_name
+from kschedx.repository.problems import (
+    UNKNOWN_VARIABLE,
+    ExcludedError,
+    OutOfReachError,
+    RenderError,
+    SetupError,
+)
+from kschedx.repository.rendering import DECLARATIONS, Output, Rendering
+from kschedx.repository.repository import Repository
+from kschedx.repository.roots import FILE, FOLDER
+from kschedx.repository.tree import ROOT
 from kschedx.snapshot.files.manifests import (
     Deployer,
     Manifests,
@@ -20,19 +33,6 @@ from kschedx.snapshot.files.manifests import (
 )
 from kschedx.snapshot.files.sources import ENCRYPTED, Document, in_utf_8
 from kschedx.snapshot.files.unrendered import HELMFILE, VARIABLE, Unrendered
-from kschedx.snapshot.repository.builds import Build, Item, Name, PlainFiles, as_json
-from kschedx.snapshot.repository.clusters import Cluster, Part, shown_name
-from kschedx.snapshot.repository.problems import (
-    UNKNOWN_VARIABLE,
-    ExcludedError,
-    OutOfReachError,
-    RenderError,
-    SetupError,
-)
-from kschedx.snapshot.repository.rendering import DECLARATIONS, Output, Rendering
-from kschedx.snapshot.repository.repository import Repository
-from kschedx.snapshot.repository.roots import FILE, FOLDER
-from kschedx.snapshot.repository.tree import ROOT
 from kschedx.snapshot.snapshot import Source
 
 

@@ -14,20 +14,20 @@ from typing import Any
 from kschedx.base.record import replace
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.ecosystem.deploy_tools import FLUX
-from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.repository.builds import Build, Item, listed, mapping, mappings, texts
-from kschedx.snapshot.repository.context import Context, source_path
-from kschedx.snapshot.repository.flux_sources import (
+from kschedx.repository.builds import Build, Item, listed, mapping, mappings, texts
+from kschedx.repository.context import Context, source_path
+from kschedx.repository.flux_sources import (
     content_of,
     is_taken_as_absent,
     referenced,
     source_tree,
 )
-from kschedx.snapshot.repository.kustomize import Collector, kustomization_in, with_named
-from kschedx.snapshot.repository.plain_values import written
-from kschedx.snapshot.repository.problems import RenderError
-from kschedx.snapshot.repository.tree import IgnoringTree, Tree, within
-from kschedx.snapshot.repository.variables import Variables
+from kschedx.repository.kustomize import Collector, kustomization_in, with_named
+from kschedx.repository.plain_values import written
+from kschedx.repository.problems import RenderError
+from kschedx.repository.tree import IgnoringTree, Tree, within
+from kschedx.repository.variables import Variables
+from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.snapshot import Source
 
 

@@ -17,10 +17,7 @@ from kschedx.base.path_patterns import matches
 from kschedx.base.record import Record, replace
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.ecosystem.deploy_tools import ARGO_CD
-from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.files.sources import ENCRYPTED, is_encrypted
-from kschedx.snapshot.files.unrendered import CHART_FILE
-from kschedx.snapshot.repository.builds import (
+from kschedx.repository.builds import (
     Build,
     Gap,
     Item,
@@ -35,14 +32,17 @@ from kschedx.snapshot.repository.builds import (
     merged,
     texts,
 )
-from kschedx.snapshot.repository.charts import local_chart, remote_chart
-from kschedx.snapshot.repository.context import Context, source_path
-from kschedx.snapshot.repository.downloads import RemoteChart
-from kschedx.snapshot.repository.helm import UNKNOWN_VALUE, HelmBuild, capability_options
-from kschedx.snapshot.repository.kustomize import Collector, kustomization_in, with_named
-from kschedx.snapshot.repository.problems import UNKNOWN_VARIABLE, OutOfReachError, RenderError
-from kschedx.snapshot.repository.source_fields import require_read
-from kschedx.snapshot.repository.tree import ROOT, File, Tree, parent_of, within
+from kschedx.repository.charts import local_chart, remote_chart
+from kschedx.repository.context import Context, source_path
+from kschedx.repository.downloads import RemoteChart
+from kschedx.repository.helm import UNKNOWN_VALUE, HelmBuild, capability_options
+from kschedx.repository.kustomize import Collector, kustomization_in, with_named
+from kschedx.repository.problems import UNKNOWN_VARIABLE, OutOfReachError, RenderError
+from kschedx.repository.source_fields import require_read
+from kschedx.repository.tree import ROOT, File, Tree, parent_of, within
+from kschedx.snapshot.custom_resources import value_at
+from kschedx.snapshot.files.sources import ENCRYPTED, is_encrypted
+from kschedx.snapshot.files.unrendered import CHART_FILE
 from kschedx.snapshot.snapshot import Source
 
 _OWN_CLUSTER: Final = ("in-cluster", "https://kubernetes.default.svc")

@@ -10,6 +10,26 @@ from typing import Any, Final
 from kschedx.base.record import Record
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.ecosystem.deploy_tools import RELEASE_NAME
+from kschedx.repository.builds import (
+    Build,
+    Item,
+    Name,
+    PlainFiles,
+    Unreachable,
+    first_mapping,
+    items_in,
+)
+from kschedx.repository.charts import local_chart
+from kschedx.repository.context import Tools
+from kschedx.repository.helm import HelmBuild
+from kschedx.repository.kustomize import Collector, kustomization_in
+from kschedx.repository.problems import NotRenderedError, OutOfReachError
+from kschedx.repository.references import (
+    references_of,
+    references_of_helmfile,
+    referred_files,
+)
+from kschedx.repository.tree import ROOT, File, Tree, content_of, parent_of, within
 from kschedx.snapshot.files.sources import MANIFEST_SUFFIXES, Document, is_encrypted
 from kschedx.snapshot.files.unrendered import (
     CHART,
@@ -21,26 +41,6 @@ from kschedx.snapshot.files.unrendered import (
     split,
     tool_for,
 )
-from kschedx.snapshot.repository.builds import (
-    Build,
-    Item,
-    Name,
-    PlainFiles,
-    Unreachable,
-    first_mapping,
-    items_in,
-)
-from kschedx.snapshot.repository.charts import local_chart
-from kschedx.snapshot.repository.context import Tools
-from kschedx.snapshot.repository.helm import HelmBuild
-from kschedx.snapshot.repository.kustomize import Collector, kustomization_in
-from kschedx.snapshot.repository.problems import NotRenderedError, OutOfReachError
-from kschedx.snapshot.repository.references import (
-    references_of,
-    references_of_helmfile,
-    referred_files,
-)
-from kschedx.snapshot.repository.tree import ROOT, File, Tree, content_of, parent_of, within
 from kschedx.snapshot.snapshot import Source
 
 FOLDER: Final = "folder"

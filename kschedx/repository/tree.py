@@ -16,7 +16,7 @@ from typing import Final
 
 from kschedx.base.path_patterns import has_wildcard, is_ignored, matches
 from kschedx.base.record import Record, cached_property
-from kschedx.snapshot.repository.problems import NotRenderedError, OutOfReachError, RenderError
+from kschedx.repository.problems import NotRenderedError, OutOfReachError, RenderError
 
 ROOT: Final = "."
 MAX_FILE_BYTES: Final = 64 << 20

@@ -6,11 +6,11 @@ from typing import Final
 from kschedx.api.release import Release
 from kschedx.base.record import Record
 from kschedx.base.words import printable
-from kschedx.snapshot.repository.builds import Item, Name
-from kschedx.snapshot.repository.downloads import Downloads
-from kschedx.snapshot.repository.git import repository_name
-from kschedx.snapshot.repository.problems import UNKNOWN_VARIABLE, OutOfReachError
-from kschedx.snapshot.repository.tree import Tree, within
+from kschedx.repository.builds import Item, Name
+from kschedx.repository.downloads import Downloads
+from kschedx.repository.git import repository_name
+from kschedx.repository.problems import UNKNOWN_VARIABLE, OutOfReachError
+from kschedx.repository.tree import Tree, within
 
 ASSUMED_OWN: Final = "git has no remote here, so a source whose path exists is taken for this one"
 

@@ -4,17 +4,17 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from kschedx.base.lazy_regex import lazy_compile
+from kschedx.repository.builds import Build, Name, PlainFiles, Unreachable
+from kschedx.repository.charts import VALUES_FILE
+from kschedx.repository.clusters import shown_name
+from kschedx.repository.problems import ExcludedError
+from kschedx.repository.rendering import Output, Rendering
+from kschedx.repository.repository import Rendered, Repository
+from kschedx.repository.roots import objects_in
+from kschedx.repository.tree import is_below, parent_of, within
 from kschedx.snapshot.files.manifests import Unread, is_manifest
 from kschedx.snapshot.files.sources import MANIFEST_SUFFIXES
 from kschedx.snapshot.files.unrendered import CHART_FILE, declares_builds
-from kschedx.snapshot.repository.builds import Build, Name, PlainFiles, Unreachable
-from kschedx.snapshot.repository.charts import VALUES_FILE
-from kschedx.snapshot.repository.clusters import shown_name
-from kschedx.snapshot.repository.problems import ExcludedError
-from kschedx.snapshot.repository.rendering import Output, Rendering
-from kschedx.snapshot.repository.repository import Rendered, Repository
-from kschedx.snapshot.repository.roots import objects_in
-from kschedx.snapshot.repository.tree import is_below, parent_of, within
 from kschedx.snapshot.snapshot import Source
 
 _MAY_BE_DEPLOYED: Final = (

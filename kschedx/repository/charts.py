@@ -20,9 +20,7 @@ from typing import Any, Final
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, field
 from kschedx.ecosystem.custom_resources import text_at
-from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.files.unrendered import CHART_FILE
-from kschedx.snapshot.repository.builds import (
+from kschedx.repository.builds import (
     as_json,
     first_mapping,
     mapping,
@@ -30,10 +28,12 @@ from kschedx.snapshot.repository.builds import (
     merged,
     texts,
 )
-from kschedx.snapshot.repository.downloads import Downloads, RemoteChart
-from kschedx.snapshot.repository.problems import RenderError
-from kschedx.snapshot.repository.programs import MAX_INPUT_BYTES
-from kschedx.snapshot.repository.tree import MAX_FILES, ROOT, File, Tree, parent_of, within
+from kschedx.repository.downloads import Downloads, RemoteChart
+from kschedx.repository.problems import RenderError
+from kschedx.repository.programs import MAX_INPUT_BYTES
+from kschedx.repository.tree import MAX_FILES, ROOT, File, Tree, parent_of, within
+from kschedx.snapshot.custom_resources import value_at
+from kschedx.snapshot.files.unrendered import CHART_FILE
 
 VALUES_FILE: Final = "values.yaml"
 _MAX_DEPTH: Final = 5

@@ -15,14 +15,14 @@ from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.path_patterns import matches
 from kschedx.base.words import printable
 from kschedx.ecosystem.custom_resources import text_at
+from kschedx.repository.argo_cd import repository_at
+from kschedx.repository.builds import Build, Item, mapping, mappings, merged, parsed
+from kschedx.repository.context import Context
+from kschedx.repository.downloads import Downloads
+from kschedx.repository.plain_values import scalars, value_in, written
+from kschedx.repository.problems import OutOfReachError, RenderError
+from kschedx.repository.tree import ROOT, File, Tree, parent_of
 from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.repository.argo_cd import repository_at
-from kschedx.snapshot.repository.builds import Build, Item, mapping, mappings, merged, parsed
-from kschedx.snapshot.repository.context import Context
-from kschedx.snapshot.repository.downloads import Downloads
-from kschedx.snapshot.repository.plain_values import scalars, value_in, written
-from kschedx.snapshot.repository.problems import OutOfReachError, RenderError
-from kschedx.snapshot.repository.tree import ROOT, File, Tree, parent_of
 from kschedx.snapshot.snapshot import Source
 
 Parameters = Mapping[str, Any]

@@ -3,13 +3,13 @@
 from collections.abc import Sequence
 from typing import Final
 
+from kschedx.repository.clusters import Cluster, Part
+from kschedx.repository.context import Tools
+from kschedx.repository.references import refers_to
+from kschedx.repository.repository import Rendered, Repository
+from kschedx.repository.roots import FOLDER
+from kschedx.repository.tree import ROOT, parent_of
 from kschedx.snapshot.files.unrendered import KUSTOMIZATION_FILES
-from kschedx.snapshot.repository.clusters import Cluster, Part
-from kschedx.snapshot.repository.context import Tools
-from kschedx.snapshot.repository.references import refers_to
-from kschedx.snapshot.repository.repository import Rendered, Repository
-from kschedx.snapshot.repository.roots import FOLDER
-from kschedx.snapshot.repository.tree import ROOT, parent_of
 
 _DEPLOYERS: Final = ("Application", "ApplicationSet", "Kustomization")
 
