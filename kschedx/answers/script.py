@@ -18,17 +18,17 @@ from kschedx.base.record import replace
 from kschedx.base.words import few_names
 from kschedx.cluster.clock import format_rounded
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.commands import Command, DrainNodes, UnreadLine, WaitFor
+from kschedx.deploy.errors import in_line
+from kschedx.deploy.kubectl.reader import Script
+from kschedx.deploy.simulated import ScriptRun, SimulatedScript
+from kschedx.deploy.steps import CommandEnd
 from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.reports.what_if import ScriptReport, TriedCommand
 from kschedx.risks.outcomes import change_outcome
 from kschedx.risks.risk import ChangeOutcome, RiskCode, Verdict
 from kschedx.safety.assess import Assessed, assess
 from kschedx.safety.parts import script_in
-from kschedx.scenarios.script.commands import Command, DrainNodes, UnreadLine, WaitFor
-from kschedx.scenarios.script.errors import in_line
-from kschedx.scenarios.script.reader import Script
-from kschedx.scenarios.script.simulated import ScriptRun, SimulatedScript
-from kschedx.scenarios.script.steps import CommandEnd
 from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -85,7 +85,7 @@ def try_script(
     on_settled(report, Settled.VERDICT if rollout and rollout.outcome.finding else Settled.ROWS)
     found = options_of(assessed, wants_all=options.all_fixes)
     if all(command.program == "helm" for command in commands if command.may_change) and found.items:
-        from kschedx.releases.advice import for_values
+        from kschedx.deploy.helm.advice import for_values
 
         found = replace(found, items=for_values(found.items, run.subjects))
     return replace(

@@ -91,7 +91,7 @@ def complete_node(context: typer.Context, incomplete: str) -> list[str]:
 
 def complete_tried(context: typer.Context, incomplete: str) -> list[str]:
     """Complete the command that `try` reads: kubectl, its verb, and then a node or a workload."""
-    from kschedx.scenarios.script.flags import VERBS
+    from kschedx.deploy.kubectl.flags import VERBS
 
     typed = list(context.params.get("words") or ())
     if not typed:

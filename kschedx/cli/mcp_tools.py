@@ -39,11 +39,11 @@ from kschedx.cli.script_programs import ScriptPrograms
 from kschedx.cli.simulate_drain import named_nodes
 from kschedx.cli.simulate_upgrade import parse_image, parse_requests
 from kschedx.cluster.clock import Timing
+from kschedx.deploy.errors import UnreadableError
+from kschedx.deploy.kubectl.reader import Readers, Script
+from kschedx.deploy.shell.reading import read_script
 from kschedx.render.brief import BriefReport, render_brief, render_proof
 from kschedx.scenarios.drain.kubectl import DrainOptions
-from kschedx.scenarios.script.errors import UnreadableError
-from kschedx.scenarios.script.reader import Readers, Script
-from kschedx.scenarios.script.shell.reading import read_script
 from kschedx.snapshot.files.manifests import parse_manifests
 from kschedx.snapshot.snapshot import Snapshot
 

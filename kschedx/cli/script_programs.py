@@ -9,10 +9,10 @@ from kschedx.cli.kubectl_options import KubectlOptions
 from kschedx.cli.options import Sources
 
 if TYPE_CHECKING:
-    from kschedx.releases.reader import HelmReader
+    from kschedx.deploy.helm.reader import HelmReader
+    from kschedx.deploy.kubectl.reader import Script
+    from kschedx.deploy.shell import Line
     from kschedx.repository.workstation import Workstation
-    from kschedx.scenarios.script.reader import Script
-    from kschedx.scenarios.script.shell import Line
 
 
 class ScriptPrograms:
@@ -30,7 +30,7 @@ class ScriptPrograms:
 
     @cached_property
     def _helm_reader(self) -> HelmReader:
-        from kschedx.releases.reader import HelmReader
+        from kschedx.deploy.helm.reader import HelmReader
 
         return HelmReader(self._workstation)
 
@@ -45,8 +45,8 @@ class ScriptPrograms:
 
     def kustomization(self, folder: str) -> list[dict[str, Any]]:
         from kschedx.api.release import DEFAULT, parse_release
+        from kschedx.deploy.errors import UnreadableError
         from kschedx.repository.problems import NotRenderedError
-        from kschedx.scenarios.script.errors import UnreadableError
 
         try:
             return self._workstation.kustomization(folder, parse_release(f"1.{DEFAULT}"))

@@ -34,7 +34,7 @@ from kschedx.cli.simulation_output import (
 )
 
 if TYPE_CHECKING:
-    from kschedx.scenarios.script.reader import Script
+    from kschedx.deploy.kubectl.reader import Script
 
 
 @with_groups
@@ -124,10 +124,10 @@ def _read_script(
     words: Sequence[str], env: Sequence[str], sources: Sources, programs: ScriptPrograms
 ) -> "Script":
     """Read the command in the arguments, or the script on standard input. Raises KschedxError."""
-    from kschedx.scenarios.script.errors import UnreadableError
-    from kschedx.scenarios.script.reader import Readers
-    from kschedx.scenarios.script.shell.limits import MAX_SCRIPT_BYTES, require_size
-    from kschedx.scenarios.script.shell.reading import given_variables, read_script
+    from kschedx.deploy.errors import UnreadableError
+    from kschedx.deploy.kubectl.reader import Readers
+    from kschedx.deploy.shell.limits import MAX_SCRIPT_BYTES, require_size
+    from kschedx.deploy.shell.reading import given_variables, read_script
     from kschedx.snapshot.files.sources import STDIN_NAME, documents, in_utf_8
 
     read_from_stdin = [*(sources.filenames or ()), *(sources.with_files or ())]

@@ -215,7 +215,7 @@ class Assessed(Record, dict=True):
         if self.drain is not None:
             found[None] = self.drain.summary(self.effects)
             if script := script_in(self.worst):
-                from kschedx.scenarios.script.summary import with_line_of_drain
+                from kschedx.deploy.summary import with_line_of_drain
 
                 found[None] = with_line_of_drain(found[None], script)
         for each in self.rollouts:
@@ -237,7 +237,7 @@ class Assessed(Record, dict=True):
         """What the commands of a script report themselves."""
         if (script := script_in(self.worst)) is None:
             return Summary()
-        from kschedx.scenarios.script.summary import script_summary
+        from kschedx.deploy.summary import script_summary
 
         return script_summary(script)
 

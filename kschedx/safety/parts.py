@@ -12,7 +12,7 @@ from kschedx.simulate.rollout import SimulatedRollout
 from kschedx.simulate.scenario import Simulated, SimulatedChange
 
 if TYPE_CHECKING:
-    from kschedx.scenarios.script.simulated import SimulatedScript
+    from kschedx.deploy.simulated import SimulatedScript
 
 
 def script_in(run: Simulated) -> SimulatedScript | None:

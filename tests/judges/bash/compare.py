@@ -9,11 +9,11 @@ from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 from kschedx.base.errors import KschedxError
-from kschedx.scenarios.script.commands import Answered, Command, Runner
-from kschedx.scenarios.script.shell import Line
-from kschedx.scenarios.script.shell.interpreter import Interpreter
-from kschedx.scenarios.script.shell.problems import Problems
-from kschedx.scenarios.script.shell.scanner import parse_script
+from kschedx.deploy.commands import Answered, Command, Runner
+from kschedx.deploy.shell import Line
+from kschedx.deploy.shell.interpreter import Interpreter
+from kschedx.deploy.shell.problems import Problems
+from kschedx.deploy.shell.scanner import parse_script
 from kschedx.snapshot.snapshot import Snapshot
 from tests.builders import node
 from tests.judges.bash.generate import VARIABLES, Scripts

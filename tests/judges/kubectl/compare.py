@@ -7,8 +7,8 @@ from kschedx.api.json_patch import as_document, operations
 from kschedx.api.node import UNSCHEDULABLE
 from kschedx.api.quantity import is_quantity, nano
 from kschedx.base.errors import KschedxError
-from kschedx.scenarios.script.shell.reading import read_script
-from kschedx.scenarios.script.steps import RunScript
+from kschedx.deploy.shell.reading import read_script
+from kschedx.deploy.steps import RunScript
 from kschedx.simulate.change import Change
 from kschedx.simulate.run import run
 from kschedx.snapshot.files.load import apply_server_defaults, read_files

@@ -1,0 +1,1 @@
+"""The API server: takes a request, and returns the write or refuses it."""

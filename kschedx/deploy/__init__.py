@@ -1,0 +1,1 @@
+"""Turns the commands of a tool into ordered requests and waits, and simulates them. None is run."""

@@ -1,0 +1,422 @@
+"""The commands of a script, and what each writes to the API server."""
+
+from collections.abc import Callable, Iterator, Sequence
+
+from kschedx.api.core import Service, ServiceAccount
+from kschedx.api.meta import DEFAULT_NAMESPACE, Object
+from kschedx.api.node import Node
+from kschedx.api.optional import QUEUE_LABEL
+from kschedx.api.selectors import EVERYTHING
+from kschedx.api.workloads.job import CronJob
+from kschedx.api.workloads.workload import Rollable
+from kschedx.apiserver.server import Server, Write, with_last_applied
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record
+from kschedx.cluster.clock import Seconds
+from kschedx.cluster.references import ObjectName
+from kschedx.deploy.contents import contents_after_patch, contents_after_write
+from kschedx.deploy.errors import RefusedError, UndecidedError
+from kschedx.deploy.kubectl.edits import Edit
+from kschedx.deploy.mistakes import dropped_requests
+from kschedx.deploy.request import DeletedOwner, Request
+from kschedx.deploy.selection import Named, OtherKind, Selection
+from kschedx.deploy.treatment import Treatment, treatment_of
+from kschedx.fixes.commands import kubectl
+from kschedx.scenarios.drain.kubectl import DrainOptions
+from kschedx.snapshot.custom_resources import value_at
+from kschedx.snapshot.kinds import APPLIED, BY_TYPE, Kind
+from kschedx.snapshot.snapshot import Contents
+
+
+class Progress(Record):
+    """What a command can ask between its parts."""
+
+    server: Callable[[], Server]
+    has_failed: Callable[[], bool]
+    """Whether the last part has failed."""
+
+
+class Command(Record, kw_only=True):
+    """A command of a script. This base class only finds the objects that it names."""
+
+    line: int
+    verb: str
+    selection: Selection = Selection((), "")
+    without_effect: str = ""
+    """Why it changes nothing in any cluster, such as "it only reads"; else empty."""
+    program: str = "kubectl"
+
+    @property
+    def name(self) -> str:
+        """The command without its arguments, such as "kubectl set image"."""
+        return f"{self.program} {self.verb}"
+
+    @property
+    def may_change(self) -> bool:
+        return False
+
+    def parts(self, progress: Progress) -> Iterator["Command"]:
+        """Yield the steps of the command. Each is carried out before the next is asked for."""
+        yield self
+
+    def send(self, server: Server) -> Request:
+        """Make the command's changes in the server, and return them."""
+        request = Request()
+        for named in self.selection.named:
+            try:
+                self._send_any(named, server, request)
+            except RefusedError as error:
+                request.refusals.append(error)
+            except UndecidedError as error:
+                request.unknown.append(str(error))
+        if self.selection.named and request == Request():
+            self._if_none_matches(server, request)
+        return request
+
+    def _send_any(self, named: Named, server: Server, request: Request) -> None:
+        kind, snapshot = named.kind, server.snapshot
+        treatment = treatment_of(kind, named.name)
+        if self.may_change:
+            server.written.add((kind.name, named.name))
+        if isinstance(kind, OtherKind):
+            self._send_unread(named, treatment, server, request)
+        elif kind.type is ServiceAccount and not server.has_read(ServiceAccount):
+            self._send_unread(named, Treatment.REFERRED_TO, server, request)
+        elif kind.type is Service and server.has_read(Service):  # the scheduler spreads by them
+            self._send(named, kind, server, request)
+        elif treatment is not Treatment.SIMULATED:
+            self._send_unread(named, treatment, server, request)
+        elif kind.name in snapshot.unread:
+            raise UndecidedError(f"no {kind.plural} were read")
+        else:
+            self._send(named, kind, server, request)
+
+    def _send_unread(
+        self, named: Named, treatment: Treatment, server: Server, request: Request
+    ) -> None:
+        """Handle an object that the simulation does not hold. Raises UndecidedError."""
+        if treatment is Treatment.MAY_CHANGE_PODS:
+            raise UndecidedError(f"what the {named.kind.name} does to pods is not simulated")
+        request.not_simulated.append(named.kind.name)
+
+    def _if_none_matches(self, server: Server, request: Request) -> None:
+        """Refuse it. kubectl is silent for some verbs, but a wrong selector must not pass."""
+        request.refusals.append(RefusedError(self._no_match(server), code="no-such-object"))
+
+    def _no_match(self, server: Server) -> str:
+        named, selection = self.selection.named[0], self.selection
+        place = ""
+        if isinstance(named.kind, Kind) and named.kind.namespaced and not selection.everywhere:
+            place = f" in namespace {self._namespace(named, server)}"
+        if named.name or selection.labels is EVERYTHING:
+            return f"there is no such {named.kind.name}{place}"
+        return f"no {named.kind.name}{place} matches {selection.labels}"
+
+    def _address(self, named: Named, server: Server) -> tuple[str, str, str]:
+        return named.kind.name, self._namespace(named, server), named.name
+
+    def _namespace(self, named: Named, server: Server) -> str:
+        return self.selection.namespace_of(
+            named, server.snapshot.context_namespace or DEFAULT_NAMESPACE
+        )
+
+    def _find(self, named: Named, kind: Kind, server: Server) -> list[Object]:
+        return self.selection.find(named, kind, server.snapshot, self._namespace(named, server))
+
+    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+        request.found.extend(self._find(named, kind, server))
+
+
+class Runner:
+    """What the shell gives the commands of a script to, as it comes to them."""
+
+    is_rehearsal = False
+    """Whether the script is only read. There is no server then."""
+    has_stopped = False
+    """Whether the script has ended or hangs. Later commands are only listed."""
+
+    def run(self, command: Command) -> bool:
+        """Carry out a command unless the script has stopped. Return False if it fails."""
+        raise NotImplementedError
+
+    def skip(self, command: Command) -> None:
+        """Note a command that bash does not run."""
+
+    def refuse(self, line: int, error: KschedxError) -> None:
+        """Note a line that cannot be read."""
+        raise NotImplementedError
+
+    def server(self) -> Server:
+        """Return the cluster as the commands so far have left it."""
+        raise NotImplementedError
+
+
+class Answered(Command, kw_only=True):
+    """A command whose result the shell knows already. It changes nothing."""
+
+    refusals: Sequence[KschedxError] = ()
+    notes: Sequence[str] = ()
+
+    def send(self, server: Server) -> Request:
+        return Request(refusals=list(self.refusals), notes=list(self.notes))
+
+
+class UnreadLine(Command, kw_only=True):
+    """A line that proves unreadable only in a simulation, as for what `kubectl get` prints."""
+
+    error: KschedxError
+
+    def send(self, server: Server) -> Request:
+        return Request(unknown=[self.error.message])
+
+
+class Get(Command, kw_only=True):
+    """A command that only reads. `get` fails for an object that is known not to exist."""
+
+    def send(self, server: Server) -> Request:
+        kinds = (each.kind for each in self.selection.named)
+        if all(isinstance(kind, Kind) and server.snapshot.read(kind.type) for kind in kinds):
+            return Request(refusals=super().send(server).refusals)
+        return Request()
+
+    def _if_none_matches(self, server: Server, request: Request) -> None:
+        return
+
+
+class DryRun(Command, kw_only=True):
+    """A command with --dry-run. It changes nothing, but it may be refused."""
+
+    command: Command
+
+    def send(self, server: Server) -> Request:
+        return Request(refusals=self.command.send(server.copy()).refusals)
+
+
+class ChangingCommand(Command, kw_only=True):
+    """A command that writes objects."""
+
+    @property
+    def may_change(self) -> bool:
+        return True
+
+
+class EditObjects(ChangingCommand, kw_only=True):
+    """A command that edits existing objects, such as `scale` or `patch`."""
+
+    edit: Edit
+    patch: object = None
+
+    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+        for item in self._find(named, kind, server):
+            request.found.append(item)
+            try:
+                document = self.edit(server.document(item), item, server)
+                write = server.update(item, document)
+                if write.changes_spec and self.verb != "rollout restart":
+                    server.edited.add(ObjectName.of(item))
+                request.writes.append(write)
+                if self.patch is not None:
+                    request.risks.extend(dropped_requests(write))
+            except RefusedError as error:
+                request.refusals.append(error)
+
+    def _send_unread(
+        self, named: Named, treatment: Treatment, server: Server, request: Request
+    ) -> None:
+        super()._send_unread(named, treatment, server, request)
+        if treatment is Treatment.REFERRED_TO and self.patch is not None:
+            address = self._address(named, server)
+            before = server.snapshot.contents_of(*address) or Contents()
+            if not before.exists:
+                raise RefusedError(f"no {ObjectName(*address)}", code="no-such-object")
+            server.edited.add(ObjectName(*address))
+            request.rewritten[address] = contents_after_patch(self.patch, before)
+
+
+class WriteManifests(ChangingCommand, kw_only=True):
+    """`apply`, `create` or `replace`."""
+
+    mode: str = "apply"
+    """Which of the three it is."""
+    server_side: bool = False
+    force_conflicts: bool = False
+    cron_job: str = ""
+    """The CronJob whose template a new Job gets."""
+    is_strict: bool = True
+    """Whether an unknown field is an error, as it is without --validate=false."""
+
+    def _send_any(self, named: Named, server: Server, request: Request) -> None:
+        if self.mode == "apply" and not value_at(named.manifest, "metadata.name"):
+            raise RefusedError(f"{self.name} cannot use generateName", f"use {kubectl('create')}")
+        server.validate(named.manifest or {}, named.name, is_strict=self.is_strict)
+        super()._send_any(named, server, request)
+
+    def _send_unread(
+        self, named: Named, treatment: Treatment, server: Server, request: Request
+    ) -> None:
+        super()._send_unread(named, treatment, server, request)
+        if treatment is Treatment.REFERRED_TO:
+            address = self._address(named, server)
+            if self.mode == "create" and server.is_known_to_exist(*address):
+                raise RefusedError(f"{ObjectName(*address)} exists already")
+            before = server.snapshot.contents_of(*address)
+            replaces = self.mode != "apply"
+            request.rewritten[address] = contents_after_write(
+                named.manifest, before, replaces=replaces
+            )
+
+    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+        namespace, manifest = self._namespace(named, server), dict(named.manifest or {})
+
+        old = server.snapshot.get(kind.type, kind.key(named.name, namespace))
+        if self.cron_job:
+            (source,) = self._find(Named(kind, self.cron_job), BY_TYPE[CronJob], server)
+            template = server.document(source)["spec"].get("jobTemplate", {})
+            labels = value_at(template, "metadata.labels")
+            labels = labels or value_at(template, "spec.template.metadata.labels") or {}
+            manifest |= {"metadata": {"labels": labels}, "spec": template.get("spec")}
+        if self.mode == "replace":
+            (old,) = self._find(named, kind, server)
+        if old is None or self.mode == "create":
+            if self.mode == "apply" and not self.server_side:
+                manifest = with_last_applied(manifest, manifest)
+            write = server.create(kind, manifest, named.name, namespace)
+            if QUEUE_LABEL in write.item.labels:
+                request.unknown.append(f"Kueue decides when {ObjectName.of(write.item)} starts")
+            request.writes.append(write)
+            return
+        write = server.update(old, self._merged(old, manifest, server, request), manifest)
+        request.writes.append(write)
+        if kind.type in APPLIED and not server.is_whole(old) and not write.starts_rollout:
+            unread = f"the input lacks fields of {ObjectName.of(old)} such as env"
+            request.doubts.append(f"{unread}, whose change would start a rollout")
+
+    def _merged(
+        self, old: Object, manifest: dict[str, object], server: Server, request: Request
+    ) -> dict[str, object]:
+        if self.mode == "replace":
+            return server.comparable(old, manifest)
+        if not self.server_side:
+            return server.applied(old, manifest)
+        document, conflicts = server.applied_on_server(old, manifest)
+        if conflicts and not self.force_conflicts:
+            field = f"spec.{conflicts[0]} of {ObjectName.of(old)}"
+            request.unknown.append(
+                f"it fails without --force-conflicts if another manager owns {field}"
+            )
+        return document
+
+
+class StoreObjects(ChangingCommand, kw_only=True):
+    """The write with which an option corrects objects of the script afterwards."""
+
+    items: Sequence[Object]
+
+    def send(self, server: Server) -> Request:
+        return Request(writes=[Write(None, item) for item in self.items])
+
+
+class DeleteObjects(ChangingCommand, kw_only=True):
+    """`delete`."""
+
+    grace_seconds: int | None = None
+    waits: bool = True
+    in_foreground: bool = False
+    """Whether a workload stays until its pods are gone."""
+    orphans: bool = False
+    ignores_missing: bool = False
+    timeout: Seconds = 0
+
+    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+        try:
+            found = self._find(named, kind, server)
+        except RefusedError:
+            if not self.ignores_missing:
+                raise
+            return
+        request.found.extend(found)
+        for item in found:
+            try:
+                request.writes.append(server.delete(item, orphans=self.orphans))
+            except RefusedError as error:
+                request.refusals.append(error)
+
+    def _send_unread(
+        self, named: Named, treatment: Treatment, server: Server, request: Request
+    ) -> None:
+        kind, selection = named.kind, self.selection
+        address = self._address(named, server)
+        is_selected = selection.labels is not EVERYTHING or selection.fields or selection.everywhere
+        if is_selected and treatment is not Treatment.NOTED:
+            raise UndecidedError(f"no {kind.name} was read, so it is not known which it deletes")
+        if treatment is Treatment.REFERRED_TO:
+            earlier = (key for key in server.snapshot.rewritten if key[:2] == address[:2])
+            gone = [address] if named.name else [address, *earlier]
+            request.rewritten.update(dict.fromkeys(gone, Contents(exists=False)))
+        elif treatment is Treatment.DEFINES_KIND:
+            request.deleted_owners.append(DeletedOwner(named.name))
+            which = named.name or "custom resources"
+            request.unknown.append(f"it deletes all {which}, whose finalizers are not simulated")
+        elif treatment is Treatment.GIVES_ACCESS:
+            name = f"{kind.name} {named.name}".rstrip()
+            request.doubts.append(f"what depends on the deleted {name} is not simulated")
+        else:
+            full_name = (
+                kind.name if isinstance(kind, OtherKind) else f"{kind.kind}.{kind.groups[0]}"
+            )
+            if not self.orphans:
+                request.deleted_owners.append(DeletedOwner(full_name, *address[1:]))
+            super()._send_unread(named, treatment, server, request)
+
+    def _if_none_matches(self, server: Server, request: Request) -> None:
+        request.notes.append(f"{self._no_match(server)}, so nothing is deleted")
+        for kind in (each.kind for each in self.selection.named):
+            if isinstance(kind, Kind) and not server.snapshot.read(kind.type):
+                request.unknown.append(f"no {kind.plural} were read")
+
+
+class DrainNodes(ChangingCommand, kw_only=True):
+    """`drain`."""
+
+    options: DrainOptions
+
+    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+        if kind.type is not Node:
+            raise RefusedError(f"a {kind.kind} is no node")
+        super()._send(named, kind, server, request)
+
+
+class WaitFor(Command, kw_only=True):
+    """`wait` or `rollout status`."""
+
+    condition: str
+    """One of "rollout", "delete", "ready", "available" and "started"."""
+    timeout: Seconds | None = None
+    """With 0 it looks once, and with None it waits for ever."""
+
+    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+        try:
+            super()._send(named, kind, server, request)
+        except RefusedError:
+            if self.condition != "delete":
+                raise
+        for item in request.found if self.condition == "rollout" else ():
+            if isinstance(item, Rollable) and not item.replaces_pods:
+                raise RefusedError(
+                    f"{ObjectName.of(item)} has the strategy OnDelete, and so no rollout status"
+                )
+
+    def _send_unread(
+        self, named: Named, treatment: Treatment, server: Server, request: Request
+    ) -> None:
+        raise UndecidedError(f"a wait for a {named.kind.name} is not simulated")
+
+    def _if_none_matches(self, server: Server, request: Request) -> None:
+        if self.condition != "delete":
+            super()._if_none_matches(server, request)
+
+
+class Sleep(Command, kw_only=True):
+    """The shell's `sleep`."""
+
+    seconds: Seconds

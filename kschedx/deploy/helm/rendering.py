@@ -1,0 +1,244 @@
+"""Renders the chart of `helm install` or `helm upgrade` with the values that Helm would use.
+
+Upstream: Helm pkg/action/upgrade.go reuseValues, pkg/cli/values/options.go (v4.2.0).
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Any, Final
+
+from kschedx.api.release import Release
+from kschedx.base.lazy_regex import lazy_compile
+from kschedx.base.record import Record, cached_property, replace
+from kschedx.deploy.errors import RefusedError, UndecidedError
+from kschedx.deploy.helm.flags import pulling_options, setting_options
+from kschedx.deploy.helm.preflight import UNKNOWN_KIND, UnknownKindError
+from kschedx.deploy.helm.revisions import (
+    Content,
+    InstalledRevision,
+    ReleaseName,
+    RenderedRevision,
+    Revision,
+    Values,
+)
+from kschedx.deploy.kubectl.flags import Call
+from kschedx.ecosystem.custom_resources import text_at
+from kschedx.repository.builds import Name, first_mapping
+from kschedx.repository.charts import Chart
+from kschedx.repository.helm import HelmBuild
+from kschedx.repository.problems import RenderError
+from kschedx.repository.programs import ProgramError, find_program, stopped_by_signals
+from kschedx.repository.tree import File
+from kschedx.repository.workstation import Workstation
+from kschedx.snapshot.files.unrendered import CHART
+from kschedx.snapshot.other_objects import is_custom
+from kschedx.snapshot.snapshot import Source
+
+_REVISION: Final = lazy_compile(rb"(?<![\w)])(\$\w*)?(\.\w+)*\.Release\.Revision\b")
+_LOOKUP: Final = lazy_compile(rb"\{\{[^}]*\blookup\s")
+_MAY_HOLD_CRDS: Final = lazy_compile(r"(^|/)crds/|\.tgz$")
+_TOP_KEY: Final = lazy_compile(r'[=,{]\s*"?([\w-]+)')
+_NEEDS_CLUSTER: Final = "the chart looks up objects, which only the live cluster shows"
+
+
+class Renderer(Record, dict=True):
+    """Renders the chart of one command, once for all simulations."""
+
+    call: Call
+    stdin: str | None
+    workstation: Workstation
+
+    @cached_property
+    def _results(self) -> dict[object, RenderedRevision | Exception]:
+        return {}
+
+    def revision(
+        self, release: ReleaseName, number: int, base: Revision | None, server: Release
+    ) -> RenderedRevision:
+        """Return the new revision. Raises RefusedError, UndecidedError or NotRenderedError."""
+        values = self._values_after(base)
+        if (key := (release, number, values)) not in self._results:
+            try:
+                with stopped_by_signals():
+                    self._results[key] = self._render(release, number, base, values, server)
+            except (RefusedError, UndecidedError) as error:
+                self._results[key] = error
+        if isinstance(result := self._results[key], Exception):
+            raise result
+        return result
+
+    @cached_property
+    def _given(self) -> Values:
+        """The values that the command itself states."""
+        options, texts = setting_options(self.call), []
+        for key, _, path in (each.partition("=") for each in self._listed("set-file")):
+            options.append(f"--set-file={key}={self.workstation.absolute(path)}")
+            texts.append(self.workstation.file(path).content.decode(errors="replace").strip())
+        files = tuple(map(self._file, self._listed("values")))
+        return Values(files=files, options=tuple(options), texts=tuple(texts))
+
+    def _listed(self, flag: str) -> list[str]:
+        return [part for text in self.call.flags.get(flag, ()) for part in text.split(",") if part]
+
+    def _file(self, path: str) -> File:
+        if path != "-":
+            return self.workstation.file(path)
+        if self.stdin is None:
+            raise RenderError("values from standard input need a here-document")
+        return File(self.stdin.encode())
+
+    @cached_property
+    def _given_keys(self) -> set[str]:
+        """The keys at the top of the command's own values, and some other words of its options."""
+        in_files = (first_mapping(file, file.origin or "values") for file in self._given.files)
+        return set(_TOP_KEY.findall(" ".join(self._given.options))).union(*in_files)
+
+    @property
+    def _reuses(self) -> bool:
+        is_asked = self.call.is_set("reuse-values") or self.call.is_set("reset-then-reuse-values")
+        return is_asked or not (self._given.options or self._given_keys)
+
+    def forgets_values(self, base: Revision | None) -> bool:
+        """Return whether values of the installed release are dropped, although nobody said so."""
+        if (
+            not isinstance(base, InstalledRevision)
+            or self._reuses
+            or self.call.is_set("reset-values")
+        ):
+            return False
+        return not self._given_keys.issuperset(json.loads(base.values(with_defaults=False).stored))
+
+    def _values_after(self, base: Revision | None) -> Values:
+        call, given = self.call, self._given
+        if base is None or call.is_set("reset-values") or not self._reuses:
+            return given
+        old = base.values(with_defaults=call.is_set("reuse-values"))
+        if old.options and given.files:
+            raise UndecidedError("a file of values on top of an earlier --set is not simulated")
+        return replace(
+            old,
+            files=(*old.files, *given.files),
+            options=(*old.options, *given.options),
+            texts=(*old.texts, *given.texts),
+        )
+
+    def _render(
+        self,
+        release: ReleaseName,
+        number: int,
+        base: Revision | None,
+        values: Values,
+        server: Release,
+    ) -> RenderedRevision:
+        find_program("helm")
+        chart = self.workstation.chart(self.call.arguments[1], pulling_options(self.call))
+        looks_up = any(_LOOKUP.search(file.content) for file in chart.files.values())
+        build = HelmBuild(
+            name=Name(CHART, release.namespace, release.name),
+            source=Source(str(release)),
+            chart=_with_revision(chart, number),
+            release=release.name,
+            namespace=release.namespace,
+            server=server,
+            values=values.files,
+            options=(*values.options, *_as_upgrade_of(base)),
+            has_defaults=values.has_defaults,
+            checks_schema=not self.call.is_set("skip-schema-validation"),
+            reused_values=values.stored,
+            cluster_options=self._lookup_options if looks_up else (),
+            secrets=frozenset(_texts_in(values)),
+        )
+        return self._revision_of(build, release, base, values, looks_up=looks_up)
+
+    @property
+    def _lookup_options(self) -> tuple[str, ...]:
+        """The options with which helm reads the objects that a chart looks up. It writes none."""
+        if (live := self.workstation.cluster_options) is None:
+            return ()
+        # Helm 4 would also test who owns the objects today, which the script may have changed.
+        adopting = () if self.workstation.has_helm_3 else ("--take-ownership",)
+        return "--dry-run=server", *adopting, *live
+
+    def _revision_of(
+        self,
+        build: HelmBuild,
+        release: ReleaseName,
+        base: Revision | None,
+        values: Values,
+        *,
+        looks_up: bool,
+    ) -> RenderedRevision:
+        is_blind = looks_up and not build.cluster_options and base is not None
+        try:
+            items = build.with_files().render(self.workstation.downloads)
+        except RenderError as error:
+            if not isinstance(error.__cause__, ProgramError):
+                raise
+            if build.cluster_options and (found := UNKNOWN_KIND.search(str(error.__cause__))):
+                if base is not None:
+                    raise UnknownKindError(found[1], found[2]) from None
+                offline = replace(build, cluster_options=())  # an install may bring the kind
+                return self._revision_of(offline, release, base, values, looks_up=looks_up)
+            if is_blind:
+                raise UndecidedError(f"{_NEEDS_CLUSTER}, and without them {error}") from None
+            if looks_up and isinstance(base, RenderedRevision):
+                raise UndecidedError(
+                    f"the chart cannot look up what the script has written, and {error}"
+                ) from None
+            raise RefusedError(
+                str(error).replace("helm failed", "the chart cannot be rendered", 1)
+            ) from None
+        return RenderedRevision(
+            release,
+            Content(release, [item.value for item in items]),
+            values,
+            doubts=(_NEEDS_CLUSTER,) if is_blind else (),
+            has_crds=any(map(_MAY_HOLD_CRDS.search, build.chart.files)),
+        )
+
+
+def _with_revision(chart: Chart, number: int) -> Chart:
+    """Put the revision into the templates, as for `helm template` it is always 1."""
+    numbered = {
+        path: replace(file, content=_REVISION.sub(b"%d" % number, file.content))
+        for path, file in chart.files.items()
+        if b".Release.Revision" in file.content
+    }
+    return replace(chart, files={**chart.files, **numbered})
+
+
+def _as_upgrade_of(base: Revision | None) -> Iterator[str]:
+    """Yield the options for an upgrade. The cluster serves the custom kinds of the release."""
+    if base is None:
+        return
+    yield "--is-upgrade"
+    documents = base.content.documents if base.content else ()
+    for version, kind in sorted(
+        {(text_at(each, "apiVersion"), text_at(each, "kind")) for each in documents}
+    ):
+        if is_custom(version):
+            yield f"--api-versions={version},{version}/{kind}"
+
+
+def _texts_in(values: Values) -> Iterator[str]:
+    """Yield the values that an error of Helm must not quote."""
+    yield from values.texts
+    for option in values.options:
+        stated = option.partition("=")[2]
+        yield stated.partition("=")[2]
+        yield from (part.split("=", 1)[-1] for part in stated.split(","))
+        yield from re.findall(r'"([^"]*)"', stated)
+    yield from _leaves(json.loads(values.stored or b"null"))
+    for file in values.files:
+        yield from _leaves(first_mapping(file, file.origin or "values"))
+
+
+def _leaves(value: Any) -> Iterator[str]:
+    if isinstance(value, dict | list):
+        for part in value.values() if isinstance(value, dict) else value:
+            yield from _leaves(part)
+    elif not isinstance(value, bool | None):
+        yield str(value)

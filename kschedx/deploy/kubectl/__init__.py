@@ -1,0 +1,1 @@
+"""The commands of kubectl: their flags, and what each edits, generates or prints."""

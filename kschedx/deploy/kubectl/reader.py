@@ -1,0 +1,297 @@
+"""Reads one expanded line of a script into its commands."""
+
+import math
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
+from typing import Any, Final
+
+from kschedx.api.selectors import EVERYTHING, parse_selector_text
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.cel.times import parse_duration
+from kschedx.deploy.commands import (
+    Command,
+    DeleteObjects,
+    DrainNodes,
+    DryRun,
+    EditObjects,
+    Get,
+    Runner,
+    Sleep,
+    WaitFor,
+    WriteManifests,
+)
+from kschedx.deploy.errors import UnreadableError
+from kschedx.deploy.kubectl import edits
+from kschedx.deploy.kubectl.flags import READING_VERBS, Call, parse_call
+from kschedx.deploy.kubectl.generators import generated
+from kschedx.deploy.kubectl.query import STAND_IN
+from kschedx.deploy.selection import Named, Selection, named_in, selection_of
+from kschedx.deploy.shell import Line
+from kschedx.deploy.shell.programs import kubectl_arguments, program_of
+from kschedx.scenarios.drain.kubectl import DrainOptions
+from kschedx.snapshot.files.yaml_values import documents
+
+ReadFile = Callable[[str, bool], Iterable[str]]
+"""A function that returns the texts at a path, and is told whether to include subfolders."""
+
+_EDITS: Final[Mapping[str, Callable[[Call], edits.Edited]]] = {
+    "annotate": edits.mark,
+    "cordon": edits.cordon,
+    "label": edits.mark,
+    "rollout pause": edits.pause,
+    "rollout restart": edits.restart,
+    "rollout resume": edits.pause,
+    "rollout undo": edits.undo,
+    "scale": edits.scale,
+    "set env": edits.set_env,
+    "set image": edits.set_image,
+    "set resources": edits.set_resources,
+    "set serviceaccount": edits.set_service_account,
+    "taint": edits.taint,
+    "uncordon": edits.cordon,
+}
+_CONDITIONS: Final = {
+    "delete": "delete",
+    "condition=ready": "ready",
+    "condition=available": "available",
+}
+ONLY_READS: Final = "it only reads"
+_DEFAULT_WAIT: Final = "30s"
+
+
+class Script(Record):
+    """The commands of a script, and the cluster that they name."""
+
+    commands: tuple[Command, ...]
+    """The commands if none fails, and each `kubectl get` prints one made-up object."""
+    context: str | None = None
+    kubeconfig: str | None = None
+    expand: Callable[[Runner], None] | None = None
+    """The function that gives a simulation the real commands; None for a single line."""
+
+
+def refuse_files(path: str, recursive: bool) -> Iterable[str]:  # noqa: FBT001 - a ReadFile
+    """Read no file."""
+    raise UnreadableError("no file is read", "give manifests as a here-document: -f - <<'EOF'")
+
+
+class Readers(Record):
+    """The functions that read what a script refers to. By default, nothing is read or started."""
+
+    file: ReadFile = refuse_files
+    kustomization: Callable[[str], Iterable[Any]] | None = None
+    """The function that returns the rendered objects of a folder."""
+    helm: Callable[[Line], Script] | None = None
+
+
+def read_line(line: Line, readers: Readers) -> Script:
+    """Read a command of kubectl, Helm or sleep. Raises KschedxError."""
+    if program_of(line.words) == "helm":
+        if readers.helm is None:
+            raise _not_started("helm")
+        return readers.helm(line)
+    if (arguments := kubectl_arguments(line.words)) is None:
+        seconds = seconds_in(" ".join(line.words[1:]), "sleep")
+        return Script((Sleep(line=line.number, verb="sleep", seconds=seconds),))
+    call = parse_call(arguments)
+    return Script(
+        tuple(_Reader(line, call, readers).commands()),
+        call.text("context"),
+        call.text("kubeconfig"),
+    )
+
+
+def _not_started(program: str) -> UnreadableError:
+    return UnreadableError(
+        f"this server does not start {program}", "start it with kschedx mcp --render"
+    )
+
+
+def seconds_in(text: str, what: str) -> int:
+    """Return the duration that a flag or `sleep` states. Raises UnreadableError."""
+    nanoseconds = parse_duration(f"{text}s" if what == "sleep" and text[-1:].isdigit() else text)
+    if nanoseconds is None or nanoseconds < 0:
+        raise UnreadableError(f"{what} needs a duration, such as 30s or 5m")
+    return math.ceil(nanoseconds / 10**9)
+
+
+class _Reader(Record):
+    """Reads one kubectl command."""
+
+    line: Line
+    call: Call
+    readers: Readers
+
+    def commands(self) -> list[Command]:
+        command = self._command()
+        if not (isinstance(command, WriteManifests) and self.call.is_set("force")):
+            return [command]
+        deletion = replace(self._delete(command.selection), ignores_missing=True)
+        return [deletion, replace(command, verb="create", mode="create")]
+
+    def _command(self) -> Command:
+        verb, dry_run = self.call.verb, self.call.text("dry-run", "none")
+        if verb in READING_VERBS:
+            return self._get()
+        command = self._by_verb()
+        if dry_run not in ("none", "false", "true", "client", "server"):
+            raise UnreadableError("--dry-run must be none, client or server")
+        if dry_run == "server":
+            return DryRun(
+                **self._place,
+                selection=command.selection,
+                without_effect="it is a dry run",
+                command=command,
+            )
+        if dry_run not in ("none", "false"):
+            return Command(**self._place, without_effect="it is a dry run")
+        if verb == "rollout status" and not self.call.is_set("watch", default=True):
+            return Command(**self._place, without_effect=ONLY_READS)
+        return command
+
+    @property
+    def _place(self) -> dict[str, Any]:
+        return {"line": self.line.number, "verb": self.call.verb}
+
+    def _by_verb(self) -> Command:
+        call = self.call
+        if call.verb == "patch":
+            return self._patch()
+        if call.verb in _EDITS:
+            edit, words = _EDITS[call.verb](call)
+            return EditObjects(**self._place, selection=self._selection(words), edit=edit)
+        if call.verb in ("wait", "rollout status"):
+            return self._wait()
+        if call.verb == "delete":
+            return self._delete()
+        return self._drain() if call.verb == "drain" else self._write()
+
+    def _selection(self, words: Sequence[str]) -> Selection:
+        manifests = list(self._manifests())
+        needs_all = not self.call.verb.startswith("rollout")
+        return selection_of(self.call, words, manifests, needs_all=needs_all)
+
+    def _manifests(self) -> Iterator[Named]:
+        if folder := self.call.text("kustomize"):
+            if self.readers.kustomization is None:
+                raise _not_started("kustomize")
+            yield from (
+                each for value in self.readers.kustomization(folder) for each in named_in(value)
+            )
+        paths = ",".join(self.call.flags.get("filename", ()))
+        for path in paths.split(",") if paths else ():
+            named = [each for value in self._values(path) for each in named_in(value)]
+            if not named:
+                raise UnreadableError("a file after -f has no objects")
+            yield from named
+
+    def _values(self, path: str) -> Iterator[Any]:
+        if STAND_IN in path:
+            raise UnreadableError("a file's name cannot come from kubectl get", "write it out")
+        if "://" in path:
+            raise UnreadableError("kschedx reads no URL", "download the file first")
+        if path in ("-", "/dev/stdin") and self.line.stdin is not None:
+            texts: Iterable[str] = [self.line.stdin]
+        else:
+            texts = self.readers.file(path, self.call.is_set("recursive"))
+        for text in texts:
+            yield from _parsed(text, "the manifest")
+
+    def _patch(self) -> Command:
+        text, path = self.call.text("patch"), self.call.text("patch-file")
+        if bool(text) == bool(path):
+            raise UnreadableError("kubectl patch needs either -p or --patch-file")
+        values = _parsed(text, "the patch") if text else self._values(path)
+        body = next(values, None)
+        edit, words = edits.patch(self.call, body)
+        return EditObjects(**self._place, selection=self._selection(words), edit=edit, patch=body)
+
+    def _get(self) -> Command:
+        call, selection = self.call, Selection((), "")
+        if call.verb == "get" and "unknown" not in call.flags:
+            with suppress(KschedxError):  # whatever it names, it changes nothing
+                selection = selection_of(call, call.arguments, (), needs_all=False)
+        return Get(**self._place, selection=selection, without_effect=ONLY_READS)
+
+    def _write(self) -> Command:
+        call, is_generated = self.call, " " in self.call.verb
+        if not is_generated and (
+            call.arguments or call.flags.keys().isdisjoint(("filename", "kustomize"))
+        ):
+            raise UnreadableError(f"{call.name} needs files with -f, and no other arguments")
+        named = [generated(call)] if is_generated else list(self._manifests())
+        kind, _, cron_job = call.text("from").partition("/")
+        if "from" in call.flags and not (kind.startswith(("cronjob", "cj")) and cron_job):
+            raise UnreadableError("--from must be cronjob/NAME")
+        only_namespace = Call(call.verb, (), {"namespace": (call.text("namespace"),)})
+        return WriteManifests(
+            **self._place,
+            selection=selection_of(only_namespace, (), named),
+            mode=call.verb.split()[0],
+            server_side=call.is_set("server-side"),
+            force_conflicts=call.is_set("force-conflicts"),
+            cron_job=cron_job,
+            is_strict=call.text("validate", "true") in ("true", "strict"),
+        )
+
+    def _delete(self, selection: Selection | None = None) -> Command:
+        call, cascade = self.call, self.call.text("cascade", "true")
+        if cascade not in ("true", "false", "background", "foreground", "orphan"):
+            raise UnreadableError("--cascade must be background, foreground or orphan")
+        grace = 1 if call.is_set("now") else call.number("grace-period", -1)
+        if call.is_set("force"):
+            grace = max(grace, 0)
+        elif grace == 0:
+            grace = 1
+        return DeleteObjects(
+            **self._place,
+            selection=selection or self._selection(call.arguments),
+            grace_seconds=None if grace < 0 else grace,
+            waits=call.is_set("wait", default=True),
+            in_foreground=cascade == "foreground",
+            orphans=cascade in ("orphan", "false"),
+            ignores_missing=call.is_set("ignore-not-found", default=call.is_set("all")),
+            timeout=seconds_in(call.text("timeout", "0"), "--timeout"),
+        )
+
+    def _drain(self) -> Command:
+        call, pods = self.call, self.call.text("pod-selector")
+        grace = call.number("grace-period", -1)
+        options = DrainOptions(
+            ignore_daemonsets=call.is_set("ignore-daemonsets"),
+            delete_emptydir_data=call.is_set("delete-emptydir-data"),
+            force=call.is_set("force"),
+            disable_eviction=call.is_set("disable-eviction"),
+            grace_period_seconds=None if grace < 0 else grace,
+            timeout_seconds=seconds_in(call.text("timeout", "0"), "--timeout"),
+            pod_selector=parse_selector_text(pods) if pods else EVERYTHING,
+            skip_wait_seconds=max(call.number("skip-wait-for-delete-timeout", 0), 0),
+        )
+        selection = self._selection(edits.node_words(call))
+        return DrainNodes(**self._place, selection=selection, options=options)
+
+    def _wait(self) -> Command:
+        call, is_rollout = self.call, self.call.verb == "rollout status"
+        stated = call.text("for").lower().removesuffix("=true")
+        if not is_rollout and stated not in _CONDITIONS:
+            raise UnreadableError(
+                "--for is read only as delete, condition=Ready or condition=Available"
+            )
+        timeout = seconds_in(
+            call.text("timeout", "0" if is_rollout else _DEFAULT_WAIT), "--timeout"
+        )
+        return WaitFor(
+            **self._place,
+            selection=self._selection(call.arguments),
+            condition="rollout" if is_rollout else _CONDITIONS[stated],
+            timeout=None if is_rollout and not timeout else timeout,
+        )
+
+
+def _parsed(text: str, name: str) -> Iterator[Any]:
+    try:
+        values = [document.value for document in documents(text, name)]
+    except KschedxError as error:
+        raise UnreadableError(error.message, error.hint) from None
+    return (value for value in values if value is not None)

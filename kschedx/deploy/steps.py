@@ -1,0 +1,294 @@
+"""RunScript: the step that carries out the commands of a script, one after the other.
+
+Between two commands, controllers and scheduler react, but no pod starts or stops. Only the commands
+that wait let time pass.
+"""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import Final
+
+from kschedx.api.core import Namespace
+from kschedx.api.json_patch import as_document
+from kschedx.api.meta import Object
+from kschedx.api.pod import Pod
+from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
+from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.apiserver.server import Server
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import Record, replace
+from kschedx.cluster.clock import Seconds, format_duration
+from kschedx.cluster.ownership import Owner
+from kschedx.cluster.references import ObjectName
+from kschedx.deploy.commands import (
+    Command,
+    DeleteObjects,
+    DrainNodes,
+    Progress,
+    Runner,
+    Sleep,
+    UnreadLine,
+    WaitFor,
+)
+from kschedx.deploy.errors import RefusedError
+from kschedx.deploy.kubectl.reader import Script
+from kschedx.deploy.request import Request
+from kschedx.deploy.waits import awaited_state
+from kschedx.deploy.writes import Writer
+from kschedx.risks.risk import Risk, RiskCode
+from kschedx.scenarios.drain.kubectl import DrainOptions
+from kschedx.scenarios.drain.maintenance import Drain, DrainEnd, Maintenance
+from kschedx.simulate.change import RemoveNode, Settle, Step, Wait
+from kschedx.simulate.control_plane import ControlPlane
+from kschedx.simulate.run import snapshot_of
+from kschedx.simulate.simulation import Simulation
+from kschedx.snapshot.admission.requirements import requirements_of
+from kschedx.snapshot.custom_resources import value_at
+from kschedx.snapshot.kinds import BY_TYPE
+
+_AS_KARPENTER: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
+
+
+class CommandEnd(Record):
+    """How one command has ended."""
+
+    command: Command
+    request: Request
+    subjects: tuple[Owner, ...] = ()
+    """The workloads that it changes on purpose."""
+    awaited: Object | None = None
+    """The object for which it waits in vain."""
+    drain: tuple[Maintenance, DrainEnd] | None = None
+    gives_up: bool = False
+    """Whether it fails after a time if it is stuck. Otherwise the script never goes on."""
+    whole: Command | None = None
+    """The command of the script of which `command` is a part, usually the only one."""
+
+    @property
+    def refusal(self) -> KschedxError | None:
+        return next(iter(self.request.refusals), None)
+
+    @property
+    def is_stuck_drain(self) -> bool:
+        return self.drain is not None and not all(node.drained for node in self.drain[1].drained)
+
+    @property
+    def is_stuck(self) -> bool:
+        return self.is_stuck_drain or self.awaited is not None
+
+    @property
+    def fails(self) -> bool:
+        return self.is_stuck or self.refusal is not None
+
+    @property
+    def changes(self) -> bool:
+        """Whether it has changed anything that pods depend on."""
+        takes_away = any(each.may_lack_any for each in self.request.rewritten.values())
+        return bool(self.drain or self.subjects or takes_away or self.request.changes)
+
+
+class ScriptEnd(Record):
+    """How a script has ended."""
+
+    commands: Sequence[Command]
+    """All commands after expansion, with those that bash does not run."""
+    ends: list[CommandEnd]
+
+
+class RunScript(Step):
+    """Carry out commands as bash does."""
+
+    script: Script
+    plane: ControlPlane
+    ends_with: Callable[[CommandEnd], bool] | None = None
+    """The function that ends the script early, to show the cluster as a stuck command leaves it."""
+    amend: Callable[[Workload], Workload] | None = None
+    """What an option makes of each workload that is written."""
+    amend_drain: Callable[[Maintenance], Maintenance] | None = None
+    afterwards: tuple[Command, ...] = ()
+    """The commands that an option adds at the end."""
+
+    def perform(self, simulation: Simulation) -> ScriptEnd:
+        runner = _SimulatingRunner(self, simulation)
+        assert self.script.expand is not None
+        self.script.expand(runner)
+        for command in self.afterwards:
+            runner.run(command)
+        return runner.finish()
+
+    def carry_out(self, command: Command, request: Request, simulation: Simulation) -> CommandEnd:
+        writer = self._write(command, request, simulation)
+        end = CommandEnd(command, request, tuple(writer.subjects))
+        match command:
+            case Sleep():
+                Wait(command.seconds).perform(simulation)
+            case DrainNodes() if request.found and not end.refusal:
+                names = [node.name for node in request.found]
+                return self._drain(end, names, command.options, simulation)
+            case DeleteObjects():
+                return self._finish_deletion(end, command, writer)
+            case WaitFor() if not end.refusal:
+                return self._wait(
+                    end, request.found, command.condition, command.timeout, simulation
+                )
+        return end
+
+    def _write(self, command: Command, request: Request, simulation: Simulation) -> Writer:
+        grace = command.grace_seconds if isinstance(command, DeleteObjects) else None
+        writer, changes = Writer(simulation, request, grace, self.amend), request.changes
+        # kubectl deletes pods one by one, so the first may be replaced before the last is deleted.
+        pods_deleted = sum(w.new is None and isinstance(w.item, Pod) for w in changes)
+        is_slow = pods_deleted > 1 and simulation.world.choose(2) == 1
+        for write in changes:
+            try:
+                writer.write(write)
+            except RefusedError as error:
+                request.refusals.append(error)
+            if is_slow:
+                Settle(lambda _: True).perform(simulation)
+        writer.write_unread()
+        Settle(lambda _: True).perform(simulation)
+        return writer
+
+    def _finish_deletion(
+        self, end: CommandEnd, command: DeleteObjects, writer: Writer
+    ) -> CommandEnd:
+        simulation, deleted = writer.simulation, [write.item for write in end.request.writes]
+        if writer.leaving_nodes:
+            end = self._drain(end, writer.leaving_nodes, _AS_KARPENTER, simulation)
+            for name in () if end.is_stuck else writer.leaving_nodes:
+                RemoveNode(name).perform(simulation)
+            return replace(end, gives_up=bool(command.timeout) or not command.waits)
+        if not command.waits:
+            return end
+        awaited: list[Object] = [
+            i for i in deleted if isinstance(i, PersistentVolume | PersistentVolumeClaim)
+        ]
+        if command.in_foreground or any(isinstance(item, Pod | Namespace) for item in deleted):
+            awaited += (live.pod for live in writer.leaving)
+        return self._wait(end, awaited, "delete", command.timeout or None, simulation)
+
+    def _drain(
+        self, end: CommandEnd, names: Sequence[str], options: DrainOptions, simulation: Simulation
+    ) -> CommandEnd:
+        world = simulation.world
+        nodes = tuple(dict.fromkeys(names))
+        if new := [name for name in nodes if name not in world.initial.cluster.nodes]:
+            end.request.unknown.append(f"the drain of the new node {new[0]} is not simulated")
+            return end
+        plan = Maintenance(self.plane, world.initial.snapshot, nodes, options, timing=world.timing)
+        plan = self.amend_drain(plan) if self.amend_drain else plan
+        drain = Drain(plan, settles=False).perform(simulation)
+        gives_up = all(node.ending != "waits" for node in drain.drained)
+        return replace(end, drain=(plan, drain), gives_up=gives_up)
+
+    def _wait(
+        self,
+        end: CommandEnd,
+        items: Sequence[Object],
+        condition: str,
+        timeout: Seconds | None,
+        simulation: Simulation,
+    ) -> CommandEnd:
+        world, start, request = simulation.world, simulation.world.now, end.request
+        for item in items:
+            if (holds := awaited_state(item, condition, simulation, self.plane)) is None:
+                request.unknown.append(f"a wait for {ObjectName.of(item)} is not simulated")
+                continue
+            if timeout == 0 and not holds(world):
+                request.refusals.append(
+                    RefusedError("it looks only once with --timeout=0, and that is too early")
+                )
+                return end
+            Settle(holds).perform(simulation)
+            if not holds(world):
+                limit = timeout or _progress_deadline(item, condition)
+                Wait(max(start + limit - world.now, 0)).perform(simulation)
+                return replace(end, awaited=item, gives_up=bool(limit))
+        # How long pods take is assumed, so the script goes on as if they were in time.
+        if timeout and world.now - start > timeout:
+            clause = f"{end.command.name} may time out after {format_duration(timeout)}"
+            cause = f"it takes {format_duration(world.now - start)} in the simulation"
+            request.risks.append(Risk(RiskCode.DEADLINE, None, clause, cause, is_certain=False))
+        return end
+
+
+class _SimulatingRunner(Runner):
+    """Carries out the commands of a script in one simulation."""
+
+    def __init__(self, step: RunScript, simulation: Simulation) -> None:
+        self._step = step
+        self._simulation = simulation
+        self._world = simulation.world
+        self._server = Server(self._world.initial.snapshot, self._world.server)
+        self._commands: list[Command] = []
+        self._ends: list[CommandEnd] = []
+
+    def run(self, command: Command) -> bool:
+        self._commands.append(command)
+        first = len(self._ends)
+        if not self.has_stopped:
+            self.has_stopped = not self._run_parts(command)
+        return not any(end.fails for end in self._ends[first:])
+
+    def skip(self, command: Command) -> None:
+        self._commands.append(command)
+
+    def refuse(self, line: int, error: KschedxError) -> None:
+        # It is not raised here, where it would also end the trial of an option.
+        if not self.has_stopped:
+            self.run(UnreadLine(line=line, verb="", error=error))
+        self.has_stopped = True
+
+    def server(self) -> Server:
+        now = snapshot_of(self._world, self._world.store.pods.objects())
+        self._server.snapshot = replace(now, originals=self._server.snapshot.originals)
+        return self._server
+
+    def finish(self) -> ScriptEnd:
+        self._server.snapshot = self._world.snapshot
+        for end in self._ends:
+            end.request.doubts.extend(_unknown_requirements(end.request, self._server))
+        return ScriptEnd(self._commands, self._ends)
+
+    def _run_parts(self, command: Command) -> bool:
+        """Carry out one command. Return False if the script stops in it."""
+        step, ends = self._step, self._ends
+        for part in command.parts(Progress(self.server, lambda: ends[-1].fails)):
+            request = part.send(self.server() if part.selection.named else self._server)
+            end = replace(step.carry_out(part, request, self._simulation), whole=command)
+            ends.append(end)
+            if end.drain:
+                end.request.unknown.extend(_unknown_budgets(ends))
+            hangs = (end.is_stuck and not end.gives_up) or not self._world.settled
+            if hangs or (step.ends_with is not None and step.ends_with(end)):
+                return False
+        return True
+
+
+def _progress_deadline(item: Object, condition: str) -> Seconds:
+    """Return the time after which `rollout status` fails by itself; 0 if it never does."""
+    if condition != "rollout" or not isinstance(item, Rollable) or item.paused:
+        return 0
+    return value_at(as_document(item), "spec.progressDeadlineSeconds") or 0
+
+
+def _unknown_requirements(request: Request, server: Server) -> Iterator[str]:
+    """Yield a clause for each newly required ConfigMap or Secret that may not exist."""
+    snapshot = server.snapshot
+    for write in request.writes:
+        before = requirements_of(write.old, snapshot) if write.old else ()
+        if write.new is None or before is None:
+            continue
+        for wanted in requirements_of(write.new, snapshot) or ():
+            address = wanted.kind, write.new.namespace, wanted.name
+            is_settled = wanted in before or wanted.is_for_images or snapshot.contents_of(*address)
+            if not (is_settled or server.is_known_to_exist(*address)):
+                needs = f"{ObjectName.of(write.new)} needs {wanted.kind} {wanted.name}"
+                yield f"{needs}, and it is not known whether that exists"
+
+
+def _unknown_budgets(ends: Sequence[CommandEnd]) -> Iterator[str]:
+    """Yield a clause for each changed resource whose operator may change its budgets."""
+    for item in (write.item for end in ends for write in end.request.changes):
+        if BY_TYPE[type(item)].custom and not isinstance(item, Rollable):
+            yield f"what the operator of {ObjectName.of(item)} does to its budgets is not simulated"

@@ -1,0 +1,47 @@
+"""Finds the deploy tool or operator that would undo what a command writes."""
+
+from collections.abc import Iterator
+
+from kschedx.api.json_patch import as_document, operations
+from kschedx.api.meta import Object
+from kschedx.api.pod import Pod
+from kschedx.api.workloads.workload import RESTART_ANNOTATION, Workload
+from kschedx.apiserver.server import Write
+from kschedx.cluster.managed_by import managed_by
+from kschedx.cluster.operators import operator_of
+from kschedx.cluster.references import ObjectName
+from kschedx.ecosystem.drift import DRIFT_RULES
+from kschedx.risks.risk import Risk, RiskCode, would
+from kschedx.snapshot.snapshot import Snapshot
+
+
+def undoing(write: Write, snapshot: Snapshot) -> Iterator[Risk]:
+    """Yield a risk for each party that would or may undo a change."""
+    old, new = write.old, write.new
+    if old is None or isinstance(old, Pod) or (new and _only_restarts(old, new)):
+        return
+    what = f"the {'change' if new else 'deletion'} of {ObjectName.of(old)}"
+    workload = ObjectName.of(old) if isinstance(old, Workload) else None
+    paths = operations(_spec(old), _spec(new)) if new else ()
+    only_adds = new is not None and all(each["op"] == "add" for each in paths)
+    if (manager := managed_by(old, snapshot, adds_field=only_adds)) and manager.reverts:
+        is_unsure = any(manager.on_patch == rule.unknown for rule in DRIFT_RULES.values())
+        clause = f"{manager.name} {would(is_certain=not is_unsure)} undo {what}"
+        yield Risk(RiskCode.UNDONE, workload, clause, is_certain=not is_unsure)
+    if (operated := operator_of(old)) and (new is None or _spec(old) != _spec(new)):
+        yield Risk(
+            RiskCode.UNDONE,
+            workload,
+            f"the operator of {operated} may undo {what}",
+            is_certain=False,
+        )
+
+
+def _spec(item: Object) -> object:
+    return as_document(item).get("spec")
+
+
+def _only_restarts(old: Object, new: Object) -> bool:
+    paths = [str(each) for each in operations(_spec(old), _spec(new))]
+    mark = RESTART_ANNOTATION.rpartition("/")[2]
+    return bool(paths) and all(mark in path for path in paths)
