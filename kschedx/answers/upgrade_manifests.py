@@ -18,7 +18,12 @@ from kschedx.check.delivery import (
     plan_delivery,
 )
 from kschedx.check.delivery_risks import dropped_replicas, removed_workloads
-from kschedx.check.refusals import conflict_message, refusal_message, refusals_with_fixes
+from kschedx.check.refusals import (
+    conflict_message,
+    invalid_fields,
+    refusal_message,
+    refusals_with_fixes,
+)
 from kschedx.check.targets import NEW, CheckTarget
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
@@ -191,6 +196,9 @@ def _refusals(delivery: Delivery, selection: Selection, setup: Setup) -> Iterato
     for name, refused, fix in refusals_with_fixes(delivery, control_plane):
         if named in (None, name):
             yield f"{name}: {refusal_message(refused, fix)}"
+    for name, refused in invalid_fields(delivery):
+        if named in (None, name):
+            yield f"{name}: {refusal_message(refused)}"
 
 
 def _simulate_delivery(

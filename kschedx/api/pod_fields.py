@@ -34,10 +34,6 @@ class Trait(enum.Enum):
     """It is unknown in the text of `kubectl describe`."""
     NOT_DESCRIBED_IN_TEMPLATE = enum.auto()
     """The description of a workload lacks it, so its template gets the value of a pod."""
-    ATOMIC = enum.auto()
-    """It is a map that a server-side apply replaces as a whole."""
-    RETAINS_KEYS = enum.auto()
-    """A client-side apply drops the keys that the manifest omits from one of its items."""
 
 
 class RuleKind(enum.Enum):
@@ -64,8 +60,6 @@ class PodField(Record):
     traits: set[Trait]
     rules: Mapping[RuleKind, str] = {}
     """The rules that it states, each with a pattern for its part of the field; empty for all."""
-    merge_keys: tuple[str, ...] = ()
-    """The keys that identify an item, if it is a list that is merged item by item."""
     has_effect: Callable[[Any], object] = bool
     """A test of whether a value makes a difference."""
 
@@ -85,32 +79,28 @@ class PodField(Record):
 _ATTRIBUTES: Final = dict(
     zip(PodSpec.__struct_encode_fields__, PodSpec.__struct_fields__, strict=True)
 )
-_BY_NAME: Final = ("name",)
 
 POD_FIELDS: Final = (
     PodField(
         "containers",
         {Trait.HAS_OTHER_PARTS, Trait.WEBHOOKS_EXTEND},
         rules={RuleKind.HOST_PORT: "hostPort"},
-        merge_keys=_BY_NAME,
     ),
     PodField(
         "initContainers",
         {Trait.HAS_OTHER_PARTS, Trait.WEBHOOKS_EXTEND},
         rules={RuleKind.HOST_PORT: "hostPort"},
-        merge_keys=_BY_NAME,
     ),
     PodField(
         "volumes",
-        {Trait.HAS_OTHER_PARTS, Trait.WEBHOOKS_EXTEND, Trait.RETAINS_KEYS},
+        {Trait.HAS_OTHER_PARTS, Trait.WEBHOOKS_EXTEND},
         rules={RuleKind.CLAIM: "claimName|storageClassName"},
-        merge_keys=_BY_NAME,
     ),
     PodField("securityContext", {Trait.HAS_OTHER_PARTS, Trait.NOT_DESCRIBED}),
     PodField("nodeName", set()),
     PodField(
         "nodeSelector",
-        {Trait.WEBHOOKS_EXTEND, Trait.OPERATORS_COPY, Trait.IN_KUEUE_SHAPE, Trait.ATOMIC},
+        {Trait.WEBHOOKS_EXTEND, Trait.OPERATORS_COPY, Trait.IN_KUEUE_SHAPE},
         rules={RuleKind.NODE_SELECTOR: ""},
     ),
     PodField(
@@ -141,7 +131,6 @@ POD_FIELDS: Final = (
     PodField(
         "schedulingGates",
         {Trait.ONLY_FOR_SCHEDULER, Trait.NEWER_THAN_1_11, Trait.NOT_DESCRIBED},
-        merge_keys=_BY_NAME,
     ),
     PodField(
         "topologySpreadConstraints",
@@ -154,7 +143,6 @@ POD_FIELDS: Final = (
             Trait.NOT_DESCRIBED_IN_TEMPLATE,
         },
         rules={RuleKind.SPREAD: ""},
-        merge_keys=("topologyKey", "whenUnsatisfiable"),
     ),
     PodField(
         "runtimeClassName",
@@ -195,8 +183,7 @@ POD_FIELDS: Final = (
     ),
     PodField(
         "resourceClaims",
-        {Trait.IN_KUEUE_SHAPE, Trait.NEWER_THAN_1_11, Trait.NOT_DESCRIBED, Trait.RETAINS_KEYS},
-        merge_keys=_BY_NAME,
+        {Trait.IN_KUEUE_SHAPE, Trait.NEWER_THAN_1_11, Trait.NOT_DESCRIBED},
     ),
     PodField(
         "hostNetwork",

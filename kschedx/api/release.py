@@ -34,6 +34,8 @@ class Release(Record):
     overrides: Mapping[str, bool] = field(default_factory=dict)
     instead_of: str = ""
     """The requested version, if kschedx does not support it and uses this one; else empty."""
+    is_assumed: bool = False
+    """Whether neither the user nor the input has stated a version."""
 
     def enabled(self, gate: str) -> bool:
         """Return whether a gate is on. Raises KeyError if no release has it."""

@@ -1,5 +1,7 @@
 """The result of the API server's validation of an object."""
 
+from collections.abc import Iterable
+from enum import Enum, auto
 from typing import Any, Final, Self
 
 import msgspec
@@ -24,13 +26,31 @@ class Remedy(Record):
     """What one must know before one follows it."""
     harm: str = ""
     command: str = ""
-    values: tuple[tuple[str, int | None], ...] = ()
+    values: tuple[tuple[str, str | int | None], ...] = ()
     """The new values of the refused field or of those beside it. None removes one."""
     or_keep: bool = False
     """Whether keeping the field's old value is the other way out."""
 
 
 RECREATE_IT: Final = Remedy("Recreate the object", or_keep=True)
+
+
+class Fault(Enum):
+    """The kind of reason for which the API server refuses a manifest."""
+
+    COMBINATION = auto()
+    """The value does not agree with the stored object, or with a workload's other settings."""
+    RESOURCES = auto()
+    """A request does not agree with its limit, so no such pod can be created."""
+    OF_PODS = auto()
+    """The server takes the workload, but refuses the pods or claims that it then creates."""
+    VALUE = auto()
+    """The field has a wrong type or format, or is missing."""
+    UNKNOWN_FIELD = auto()
+    NOT_SERVED = auto()
+    """The server does not have the kind in this API version."""
+    CONFLICT = auto()
+    """Another manager owns the field, and a server-side apply does not overwrite it."""
 
 
 class InvalidField(Record):
@@ -44,12 +64,13 @@ class InvalidField(Record):
     why: str
     remedy: Remedy | None = None
     """Advice on how to correct the field; None if that is obvious."""
-    path: tuple[str, ...] = ()
-    """The keys that lead to the value at fault, in or below `field`. A list's item is "[NAME]"."""
+    path: tuple[str | int, ...] = ()
+    """The steps to the value at fault, in or below `field`. An item is its index or "[NAME]"."""
     is_certain: bool = True
     """Whether the refusal is known. If not, `why` says what it depends on."""
     needs_recreation: bool = False
     """Whether the value is valid, but only for a new object."""
+    fault: Fault = Fault.COMBINATION
 
     @property
     def has_way_out(self) -> bool:
@@ -63,7 +84,7 @@ class InvalidField(Record):
 
     @property
     def message(self) -> str:
-        return f"{'.'.join(self.path).replace('.[', '[') or self.field} {self.why}"
+        return f"{dotted(self.path) or self.field} {self.why}".lstrip()
 
     @classmethod
     def immutable(cls, field: str) -> Self:
@@ -82,6 +103,12 @@ class InvalidField(Record):
         if private or not (_is_plain(old) and _is_plain(new)):
             path, values = private or path, ""
         return cls(".".join(path[:2]), IMMUTABLE + values, remedy, path, needs_recreation=True)
+
+
+def dotted(path: Iterable[str | int]) -> str:
+    """Return a path as messages show it, such as "spec.ports[0].name"."""
+    steps = (f"[{step}]" if isinstance(step, int) else step for step in path)
+    return ".".join(steps).replace(".[", "[")
 
 
 def _private_part(path: tuple[str, ...]) -> tuple[str, ...]:

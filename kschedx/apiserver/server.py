@@ -1,444 +1,327 @@
-"""Server: what the API server would store for the objects that the commands of one script write."""
+"""Server: what the API server would store for each request, or why it would refuse it."""
 
 import copy
-import json
-from collections import ChainMap
-from collections.abc import Iterator, Mapping
-from typing import Any, Final
+from collections.abc import Collection, Mapping
+from functools import cache
+from typing import Any, Final, Self
 
-from kschedx.api.core import Namespace
-from kschedx.api.json_patch import as_document
+from kschedx.api.core import Namespace, Service
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
+from kschedx.api.pod import Pod
 from kschedx.api.release import Release
-from kschedx.api.storage import PersistentVolumeClaim
-from kschedx.api.validation import InvalidField
-from kschedx.api.workloads.deployment import Deployment
-from kschedx.api.workloads.revision import Revision
-from kschedx.api.workloads.workload import CHANGED_FIELDS, Rollable, Workload
-from kschedx.apiserver.invalid_values import (
-    creation_problems,
-    is_protected,
-    problems_of,
-    template_problems,
+from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
+from kschedx.api.schema import Value
+from kschedx.api.validation import Fault, InvalidField
+from kschedx.api.workloads.workload import INVALID_POD, Rollable, Workload
+from kschedx.apiserver.api_versions import not_served
+from kschedx.apiserver.apply import Apply, Method
+from kschedx.apiserver.differences import WRITABLE
+from kschedx.apiserver.documents import (
+    as_stated,
+    as_stored,
+    as_typed,
+    containers_in,
+    with_last_applied,
 )
-from kschedx.base.record import Record, replace
-from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.cluster.ownership import pods_of
+from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.fields import SchemaCheck
+from kschedx.apiserver.known import Known, KnownObjects
+from kschedx.apiserver.named import Named
+from kschedx.apiserver.proposal import Proposal
+from kschedx.apiserver.revisions import Revisions
+from kschedx.apiserver.validation import as_invalid, is_placeholder, problems_of
+from kschedx.apiserver.workload_updates import as_saved
+from kschedx.apiserver.write import Write, schema_in
+from kschedx.base.errors import KschedxError
+from kschedx.base.record import replace
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.revisions import revision_number, revisions_of, template_of_revision
-from kschedx.cluster.workload import has_failure_on_record
-from kschedx.deploy.errors import RefusedError
-from kschedx.scenarios.claim_sizes import SIZE, refused_sizes
-from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.admission.apply import as_saved, has_all_fields, replaced
-from kschedx.snapshot.admission.defaults import apply_defaults
-from kschedx.snapshot.admission.field_owners import LAST_APPLIED, field_owners
-from kschedx.snapshot.admission.merge import (
-    Fields,
-    Value,
-    fields_of,
-    merge_manifest,
-    overwritten_fields,
-    remove_dropped_fields,
-    union,
-)
-from kschedx.snapshot.admission.requirements import REQUIRES, requirements_in, requirements_of
-from kschedx.snapshot.admission.schema import SchemaCheck
-from kschedx.snapshot.admission.stored_template import changed_fields
-from kschedx.snapshot.admission.unread_fields import ACCOUNT, account_in, with_unread_fields
-from kschedx.snapshot.admission.update_rules import kind_with_group, served_kinds, update_rules
-from kschedx.snapshot.admission.validation import (
-    gated_fields,
-    immutable_in_workload,
-    refused_by_kueue,
-)
-from kschedx.snapshot.allow_list import apply_allow_list
+from kschedx.ecosystem.deploy_tools import KUBECTL
+from kschedx.snapshot.admission.field_owners import FieldOwners
 from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.events import short_workloads
-from kschedx.snapshot.files.convert import WrongTypeError, convert
-from kschedx.snapshot.kinds import APPLIED, BY_TYPE, WORKLOADS_BY_NAME, Kind, kind_of
-from kschedx.snapshot.other_objects import is_custom
-from kschedx.snapshot.snapshot import Snapshot, decode_annotation, key_of, with_annotation
+from kschedx.snapshot.files.convert import WrongTypeError
+from kschedx.snapshot.kinds import APPLIED, WORKLOADS
+from kschedx.snapshot.snapshot import Snapshot, key_of
 
-_WRITABLE: Final = ("labels", "annotations", "finalizers")
-"""The fields of an existing object's metadata that a command can change."""
-
-
-class Write(Record):
-    """An object before and after a command; None where it does not exist."""
-
-    old: Object | None
-    new: Object | None
-    ignored: tuple[str, ...] = ()
-    """The paths of the unknown fields that the server drops."""
-    orphans: bool = False
-    """Whether a deletion leaves what the object owns."""
-    doubt: str = ""
-    """Why the server may refuse it after all."""
-
-    @property
-    def starts_rollout(self) -> bool:
-        old, new = self.old, self.new
-        return (
-            isinstance(old, Workload)
-            and isinstance(new, Workload)
-            and old.templates != new.templates
-        )
-
-    @property
-    def changes_spec(self) -> bool:
-        if self.old is None or self.new is None:
-            return True
-        return replace(self.new, metadata=self.old.metadata) != self.old
-
-    @property
-    def item(self) -> Object:
-        item = self.new or self.old
-        assert item is not None
-        return item
-
-    @property
-    def matters(self) -> bool:
-        """Whether it changes anything that scheduling reads."""
-        if self.old is None or self.new is None or self.changes_spec:
-            return True
-        return apply_allow_list(self.old).metadata != apply_allow_list(self.new).metadata
-
-
-class _Version(Record):
-    """A pod template that a workload has had during the script."""
-
-    template: Value
-    item: Workload
+_PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")
 
 
 class Server:
-    """The objects of a cluster with all the fields that are known, as the script leaves them."""
+    """The objects of a cluster, as the requests leave them. A refused write is not stored."""
 
     def __init__(self, snapshot: Snapshot, release: Release) -> None:
+        self.first = snapshot
+        """The cluster before all requests."""
         self.snapshot = snapshot
-        """The cluster now. Whoever lets controllers act between two commands sets it anew."""
+        """The cluster now. Whoever lets controllers act between two requests sets it anew."""
         self.release = release
-        self.releases: dict[object, Any] = {}
-        """The history of each Helm release that a command has used."""
-        self.edited: set[ObjectName] = set()
-        """The objects of which kubectl now owns some fields."""
-        self.written: set[tuple[str, str]] = set()
-        """The kind and the name in each write, also of unread kinds. A selector has no name."""
-        self._first = snapshot
-        self._documents: dict[ObjectName, Value] = {}
-        self._versions: dict[ObjectName, list[_Version]] = {}
-        self._orphaned: dict[ObjectName, Object] = {}
+        self.known = KnownObjects(snapshot, release)
+        self.revisions = Revisions(snapshot)
+        self.leaving: Collection[ObjectName] = ()
+        """The objects that the tool may delete before it writes the others."""
+        self._orphaned: dict[ObjectName, tuple[Object, Known]] = {}
+        """The workloads that were deleted without their pods, which a new one adopts."""
 
-    def copy(self) -> "Server":
+    def copy(self) -> Self:
         """Return a server whose writes do not reach this one."""
-        other = Server(self._first, self.release)
-        other.snapshot, other._documents = self.snapshot, dict(self._documents)
-        other._versions = {name: list(versions) for name, versions in self._versions.items()}
+        other = copy.copy(self)
+        other.known, other.revisions = self.known.copy(), self.revisions.copy()
+        other._orphaned = dict(self._orphaned)
         return other
 
-    def with_documents(self) -> Snapshot:
-        """Return the cluster, with the originals of workloads as the script has left them."""
-        for name, document in self._documents.items():
-            item = self.snapshot.get(WORKLOADS_BY_NAME[name.kind], name.key)
-            if item is not None and self.is_whole(item):
-                self._keep_original(item, document)
-        return self.snapshot
+    def stored(self, named: Named) -> Object | None:
+        """Return an object in its type; None if it is absent, or if snapshots lack its kind."""
+        return self.snapshot.get(named.type, named.address.key) if named.type else None
 
     def is_whole(self, item: Object) -> bool:
         """Return whether `document` also has the fields that scheduling does not read."""
-        return type(item) in APPLIED and has_all_fields(item, self.snapshot)
+        return self.known.of_item(item).is_whole
 
     def document(self, item: Object) -> Value:
         """Return a copy of a stored object as plain values."""
-        known = self._documents.get(ObjectName.of(item))
-        whole = self.snapshot.original(item) if self.is_whole(item) else None
-        document: Value = copy.deepcopy(known or whole or {}) or as_document(item)
+        document = copy.deepcopy(self.known.of_item(item).document)
         if hasattr(item, "spec") and not isinstance(document.get("spec"), dict):
             document["spec"] = {}
         for container in containers_in(document):
             container.setdefault("resources", {})  # a server always writes it
         return document
 
-    def create(self, kind: Kind, manifest: Mapping[str, Any], name: str, namespace: str) -> Write:
-        """Store a new object. Raises RefusedError."""
-        shown = f"{kind.kind} {kind.key(name, namespace)}"
-        if kind.key(name, namespace) in self.snapshot.all(kind.type):
-            raise RefusedError(f"{shown} exists already")
-        known = self.snapshot.all(Namespace)
-        if kind.namespaced and self._first.all(Namespace) and namespace not in known:
-            raise RefusedError(f"no Namespace {namespace} for {shown}", code="no-such-object")
-        if (former := self._orphaned.get(ObjectName(kind.name, namespace, name))) is not None:
-            # It adopts the pods, and replaces them only if its template differs.
-            write = self.update(former, self.comparable(former, manifest), dict(manifest))
-            del self._orphaned[ObjectName.of(former)]
-            return replace(write, old=None)
-        stated = manifest["metadata"]
-        metadata = {key: stated[key] for key in _WRITABLE if key in stated} | {"name": name}
-        document = {**manifest, "metadata": metadata}
-        metadata |= {"namespace": namespace} if kind.namespaced else {}
-        if kind.type is not Node:
-            document.pop("status", None)
-        item = apply_defaults(_converted(document, kind.type, shown), self.release)
-        problems = [each.message for each in gated_fields(item, self.release, None)]
-        problems += creation_problems(item, self.snapshot)
-        problems += (each.message for each in self._refused_sizes(None, item))
-        problems += template_problems(item, pod_spec_in(document))
-        self._refuse(shown, item, iter(problems))
-        item = with_unread_fields(item, document)
-        if type(item) in APPLIED:
-            self._keep_original(item, document)
-        return self._stored(None, item, document)
+    def require_namespace(self, named: Named) -> None:
+        """Raise RefusedError if the namespace of a new object is known not to exist."""
+        name, known = named.address, self.snapshot.all(Namespace)
+        if name.namespace and self.first.all(Namespace) and name.namespace not in known:
+            raise RefusedError(f"no Namespace {name.namespace} for {name}", code="no-such-object")
 
-    def update(self, old: Object, document: Any, manifest: Value | None = None) -> Write:
-        """Store a new version of an object, from a manifest or an edit. Raises RefusedError."""
-        shown, before = str(ObjectName.of(old)), self.document(old)
-        document, ignored = self._pruned(old, before, document)
-        stated = _converted(document, type(old), shown)
-        if (stated.name, stated.namespace or old.namespace) != (old.name, old.namespace):
-            raise _refusal(shown, "its name and namespace cannot be changed")
-        writable = {key: getattr(stated.metadata, key) for key in _WRITABLE}
-        if type(old) in APPLIED:
-            update = replaced(old, before["spec"], document.get("spec") or {}, self.release)
-            new, fixed = update.item, list(immutable_in_workload(old, update, self.release))
-            if ObjectName.of(old) in self._orphaned:
-                fixed.clear()
-            fixed += refused_by_kueue(old, new, self.snapshot)
-            problems = [each.message for each in (*fixed, *gated_fields(new, self.release, old))]
-        else:
-            status = {"status": old.status} if hasattr(old, "status") else {}
-            new = apply_defaults(replace(stated, **status), self.release)
-            problems = list(self._immutable(old, new))
-        new = replace(new, metadata=replace(old.metadata, **writable))
-        sizes = self._refused_sizes(old, new)
-        problems += (each.message for each in sizes if each.is_certain)
-        doubt = next((each.message for each in sizes), "")
-        known = set(problems_of(old))
-        if self.is_whole(old):
-            problems += template_problems(new, pod_spec_in(document))
-            known.update(template_problems(old, pod_spec_in(before)))
-        self._refuse(shown, new, iter(problems), known)
-        if isinstance(old, Workload) and isinstance(new, Workload) and type(old) in APPLIED:
-            new = self._as_version(_Version(_template(before), old), _template(document), new)
-        if self.is_whole(old) and changed_fields(_template(before), _template(document)):
-            new = with_unread_fields(new, document)
-        elif manifest is not None and not self.is_whole(old):
-            new = with_unread_fields(new, manifest)
-        elif not self.is_whole(old):
-            new = _with_edited_references(new, before, document)
-        return replace(self._stored(old, new, document), ignored=ignored, doubt=doubt)
+    def create(self, named: Named, method: Method) -> Write:
+        """Store a new object. Raises RefusedError if it exists."""
+        if self._find(named) is not None:
+            raise RefusedError(f"{named.address} exists already")
+        return self._write(named, method, None, is_applied=method.server_side is False)
 
-    def delete(self, old: Object, *, orphans: bool = False) -> Write:
+    def apply(self, named: Named, method: Method, last: Value | None = None) -> Write:
+        """Create or update an object from its manifest. `last` is the one before, if known."""
+        return self._write(named, method, last, is_applied=True)
+
+    def put(self, added: Snapshot) -> None:
+        """Store objects in place of any with their names, without defaults or validation."""
+
+        def of_others(by_object: Mapping[Any, Any]) -> dict[Any, Any]:
+            return {key: each for key, each in by_object.items() if key not in added.sources}
+
+        now = self.snapshot
+        items = (item for by_key in added.objects.values() for item in by_key.values())
+        self.snapshot = replace(
+            now.with_objects(map(self._with_status, items)),
+            sources={**now.sources, **added.sources},
+            unknown=of_others(now.unknown) | dict(added.unknown),
+            originals=of_others(now.originals) | dict(added.originals),
+        )
+
+    def _with_status(self, item: Object) -> Object:
+        """Give a Node without a status that of the stored one."""
+        stored = self.snapshot.get(Node, item.name) if isinstance(item, Node) else None
+        if isinstance(item, Node) and stored is not None and item.status == Node().status:
+            return replace(item, status=stored.status)
+        return item
+
+    def update(self, old: Object, document: Any) -> Write:
+        """Store an edited copy of an object's `document`."""
+        named, before = Named.of(old), self.document(old)
+        check, known = (SchemaCheck(each, schema_in(before)) for each in (document, before))
+        wrong = [as_invalid(each) for each in check.wrong if each not in known.wrong]
+        unknown = (each for each in check.unknown if each not in known.unknown)
+        ignored = tuple(as_invalid(each, Fault.UNKNOWN_FIELD) for each in unknown)
+        name, namespace = (value_at(document, f"metadata.{key}") for key in ("name", "namespace"))
+        if (name, namespace or old.namespace) != (old.name, old.namespace):
+            wrong.append(InvalidField("", "its name and namespace cannot be changed"))
+        write = Write(old, old, named, problems=tuple(wrong), ignored=ignored)
+        after, is_whole = check.pruned if ignored else document, self.is_whole(old)
+        proposal = Proposal(named=named, after=after, before=before, old=old, is_whole=is_whole)
+        try:
+            return write if wrong else self._judged(write, proposal)
+        except WrongTypeError as error:
+            return _with_wrong_type(write, error)
+
+    def delete(self, named: Named, *, orphans: bool = False) -> Write:
         """Remove an object. Raises RefusedError."""
-        if is_protected(old):
-            raise RefusedError(f"the API server does not delete {ObjectName.of(old)}")
-        if orphans and isinstance(old, Rollable):
-            self._orphaned[ObjectName.of(old)] = old
+        old, known, name = self.stored(named), self._find(named), named.address
+        is_system = isinstance(old, PriorityClass) and old.name in SYSTEM_PRIORITIES
+        if is_system or (isinstance(old, Namespace) and old.name in _PROTECTED_NAMESPACES):
+            raise RefusedError(f"the API server does not delete {name}")
+        if orphans and isinstance(old, Rollable) and known is not None:
+            self._orphaned[name] = old, known
         else:
-            self._versions.pop(ObjectName.of(old), None)
-            self._documents.pop(ObjectName.of(old), None)
-        self.snapshot = self.snapshot.without_object(type(old), key_of(old))
-        return Write(old, None, orphans=orphans)
+            self.revisions.forget(name)
+        self.known.forget(name)
+        if old is not None:
+            self.snapshot = self.snapshot.without_object(type(old), key_of(old))
+        return Write(old, None, named, known.document if known else None, orphans=orphans)
 
-    def validate(self, manifest: Mapping[str, Any], name: str, *, is_strict: bool) -> None:
-        """Raise RefusedError for a manifest of a built-in kind that its schema does not allow."""
-        version, kind = manifest.get("apiVersion"), manifest.get("kind", "")
-        if version is None or is_custom(version):
-            return
-        served, known = served_kinds(self.release.minor), kind_of(version, kind)
-        if served and (version, kind) not in served and not (known and known.custom):
-            problem = f"Kubernetes 1.{self.release.minor} does not serve {kind} in {version}"
-            similar = closest_names(kind, {each for _, each in served} - {kind}, 1)
-            raise RefusedError(problem, None if known else did_you_mean(similar) or None)
-        check = SchemaCheck(manifest, version, kind)
-        unknown = (f"{path} is an unknown field" for path in check.unknown if is_strict)
-        for problem in (*check.wrong, *unknown):
-            raise _refusal(f"{kind} {name}", problem)
+    def _find(self, named: Named) -> Known | None:
+        """Return the stored object, as far as it is known in the version of the manifest."""
+        item = self.stored(named)
+        if named.type is None:
+            known = self.known.of_unread(named.address)
+        else:
+            known = None if item is None else self.known.of_item(item)
+        version = value_at(named.manifest, "apiVersion")
+        if known is None or version in (None, known.document.get("apiVersion")):
+            return known
+        if isinstance(item, APPLIED):  # its versions have the same fields
+            return known
+        return None if item is None else self.known.in_part(item)
 
-    def has_read(self, kind: type[Object]) -> bool:
-        """Return whether the input has objects of a kind that every cluster has."""
-        return bool(self._first.all(kind))
+    def _write(
+        self, named: Named, method: Method, last: Value | None, *, is_applied: bool
+    ) -> Write:
+        old = self.stored(named)
+        try:
+            write, manifest = self._read(Write(old, old, named), method)
+            write = self._merged(write, replace(named, manifest=manifest), method, last)
+        except WrongTypeError as error:
+            return _with_wrong_type(write, error)
+        except RecursionError as error:
+            raise KschedxError("nested-too-deep", f"{named.address}: nested too deep") from error
+        if is_applied and not write.refusals:
+            self.known.remember(named.address, method.tool, manifest)
+        return write
 
-    def may_have_written(self, name: ObjectName) -> bool:
-        """Return whether an object may no longer be as the live cluster has it."""
-        ways = (name.kind, name.name), (name.kind, ""), (Namespace.kind_name, name.namespace)
-        return not self.written.isdisjoint(ways)
+    def _read(self, write: Write, method: Method) -> tuple[Write, Value]:
+        """Check a manifest against its schema, and return what the server takes of it."""
+        assert write.named is not None
+        named, manifest = write.named, dict(write.named.manifest or {})
+        version, kind = (str(manifest.get(key) or "") for key in ("apiVersion", "kind"))
+        problems = list(filter(None, [not_served(version, kind, self.release)]))
+        is_encrypted = method.may_fill_in and manifest.pop("sops", None) is not None
+        check = SchemaCheck(manifest, schema_in(manifest))
+        wrong = (p for p in check.wrong if not (method.may_fill_in and is_placeholder(p.subject)))
+        problems += map(as_invalid, wrong)
+        unknown = tuple(as_invalid(each, Fault.UNKNOWN_FIELD) for each in check.unknown)
+        if method.is_strict:
+            problems, unknown = [*problems, *unknown], ()
+        write = replace(write, problems=tuple(problems), ignored=unknown)
+        stated = check.pruned.get("metadata") or {}
+        metadata = {key: stated[key] for key in WRITABLE if key in stated} | {"name": named.name}
+        if namespace := named.address.namespace:
+            metadata["namespace"] = namespace
+        taken = check.pruned | {"metadata": metadata}
+        if named.type is not Node:
+            taken.pop("status", None)
+        return replace(write, is_malformed=is_encrypted or bool(check.wrong)), taken
 
-    def is_known_to_exist(self, kind: str, namespace: str, name: str) -> bool:
-        """Return whether an unread object was written by the script, or lets pods run now."""
-        if (contents := self.snapshot.contents_of(kind, namespace, name)) is not None:
-            return contents.exists
-        first = self._first
-        if kind == "ConfigMap" and f"{namespace}/{name}" in first.other_config_maps:
+    def _merged(self, write: Write, named: Named, method: Method, last: Value | None) -> Write:
+        name, old, known = named.address, write.old, self._find(named)
+        if old is None and name in self._orphaned:
+            return self._adopting(write, named, method)
+        owners = self.known.owners(name, old, known) if known else FieldOwners()
+        if known is not None and last is None:
+            last = self.known.last_manifest(name, known, method.tool, owners)
+        proposal, apply = _proposed(named, method, (old, known, owners), last)
+        if apply is not None:
+            problems = *write.problems, *apply.conflicts()
+            write = replace(write, problems=problems, overwrites=apply.overwrites)
+        if self._shows_stored(named, old, known):
+            return self._judged(write, proposal)
+        base = None
+        if last is not None:
+            base = None if named.type is None else as_typed(last, named.type, self.release)
+            known = Known(as_stored(last))
+        elif self.snapshot.assumed_nodes:
+            known = None
+        else:
+            base = old
+        from_base, _ = _proposed(named, method, (base, known, FieldOwners()), last)
+        from_base = replace(from_base, is_stored=False)
+        return self._judged(write, from_base if named.type is None else proposal, from_base)
+
+    def _shows_stored(self, named: Named, old: Object | None, known: Known | None) -> bool:
+        """Return False if the last manifest shows an object better than the input does."""
+        if named.type in (*WORKLOADS, Pod) or self.known.was_written(named.address):
             return True
-        for item in (w for each in APPLIED for w in first.in_namespace(each, namespace).values()):
-            needed = (each for each in requirements_of(item, first) or () if not each.is_for_images)
-            if any((each.kind, each.name) == (kind, name) for each in needed):
-                pods = pods_of(first, item)
-                if pods and all(pod.ready for pod in pods):
-                    return True
-        return False
+        is_old_snapshot = isinstance(old, Service) and not old.spec.type  # it has only the selector
+        return known is not None and not (self.snapshot.assumed_nodes or is_old_snapshot)
 
-    def _pruned(self, old: Object, before: Value, document: Any) -> tuple[Any, tuple[str, ...]]:
-        """Return a new version without its unknown fields, and their paths. Raises RefusedError."""
-        kind = BY_TYPE[type(old)]
-        check = SchemaCheck(document, kind.api_version, kind.kind)
-        if not (check.wrong or check.unknown):
-            return document, ()
-        known = SchemaCheck(before, kind.api_version, kind.kind)
-        for problem in (each for each in check.wrong if each not in known.wrong):
-            raise _refusal(str(ObjectName.of(old)), problem)
-        ignored = tuple(path for path in check.unknown if path not in known.unknown)
-        return check.pruned if ignored else document, ignored
+    def _adopting(self, write: Write, named: Named, method: Method) -> Write:
+        """Create a workload that adopts pods, and replaces them only if its template differs."""
+        old, known = self._orphaned[named.address]
+        proposal, _ = _proposed(
+            named, replace(method, replaces=True), (old, known, FieldOwners()), None
+        )
+        as_new, _ = _proposed(named, method, (None, None, FieldOwners()), None)
+        write = self._judged(write, proposal, as_new)
+        if not write.refusals:
+            del self._orphaned[named.address]
+        return write
 
-    def comparable(self, old: Object, manifest: Mapping[str, Any]) -> Value:
-        """Return a manifest without the fields that a saved workload lacks anyway."""
-        if type(old) not in APPLIED or self.is_whole(old):
-            return dict(manifest)
-        stated = _converted(manifest, type(old), str(ObjectName.of(old)))
-        return {**manifest, "spec": as_saved(stated, manifest.get("spec") or {}, old)}
+    def _judged(self, write: Write, proposal: Proposal, judged: Proposal | None = None) -> Write:
+        """Validate a new version, or another view of it, and store it unless it is refused."""
+        proposal = proposal.typed(self.snapshot, self.release)
+        judged = proposal if judged is None else judged.typed(self.snapshot, self.release)
+        problems = problems_of(judged, self.snapshot, self.release, self.leaving)
+        if write.is_malformed:  # the other rules have seen the object without those values
+            problems = [each for each in problems if each.fault is not Fault.VALUE]
+        write = replace(
+            write,
+            new=proposal.new,
+            before=proposal.before,
+            after=proposal.after,
+            compare=cache(proposal.changes),
+            is_compared=proposal.is_compared,
+            problems=(*write.problems, *problems),
+        )
+        if write.is_compared and not (write.changes_spec or write.changes):
+            write = replace(write, new=write.old)
+        return write if write.refusals else self._stored(write, proposal)
 
-    def applied(self, old: Object, manifest: Mapping[str, Any]) -> Value:
-        """Return an object after a client-side `kubectl apply`."""
-        live, owners = self.document(old), field_owners(old, self.snapshot)
-        new, owned = self.comparable(old, manifest), Fields()
-        if (last := decode_annotation(old, LAST_APPLIED, dict)) is not None:
-            owned = union([fields_of(last)])
-        elif owners.server_side is False and owners.own and not owners.with_defaults:
-            owned = {"f:spec": owners.own}
-        kept = remove_dropped_fields(live, owned, {}, new)
-        return with_last_applied(merge_manifest(new, kept, client_side=True), manifest)
-
-    def applied_on_server(
-        self, old: Object, manifest: Mapping[str, Any]
-    ) -> tuple[Value, list[str]]:
-        """Return an object after a server-side apply, and the fields that others may own."""
-        live, owners = self.document(old), field_owners(old, self.snapshot)
-        new, spec = self.comparable(old, manifest), live.get("spec") or {}
-        is_own = bool(owners.server_side and not owners.by)
-        # kubectl takes over the fields of a client-side apply, and keeps its annotation up to date.
-        last = decode_annotation(old, LAST_APPLIED, dict)
-        owned = union([{"f:spec": owners.own or {}} if is_own else {}, fields_of(last)])
-        kept = remove_dropped_fields(live, owned, {"f:spec": owners.others}, new)
-        foreign = owners.others if is_own or last is not None else fields_of(spec)
-        conflicts = list(overwritten_fields(foreign, spec, new.get("spec") or {}))
-        merged = merge_manifest(new, kept, client_side=False)
-        return merged if last is None else with_last_applied(merged, manifest), conflicts
-
-    def revisions(self, item: Workload) -> dict[int, Value]:
-        """Return the templates that `kubectl rollout undo` can choose from, by revision."""
-        first = self._first.get(type(item), key_of(item))
-        stored = revisions_of(first, self._first) if first else []
-        found = {
-            revision_number(each) or place: self._template_of(each)
-            for place, each in enumerate(reversed(stored), 1)
-        }
-        versions = self._versions.get(ObjectName.of(item), [])
-        for version in versions[1:] if found else versions:
-            number = max(found, default=0) + 1
-            found = {n: old for n, old in found.items() if changed_fields(old, version.template)}
-            found[number] = version.template
-        return found
-
-    def _template_of(self, revision: Revision) -> Value:
-        """Return a revision's template, with all its fields if they are known."""
-        place = "spec.template" if revision.owns_pods else "data.spec.template"
-        known = as_document(template_of_revision(revision))
-        whole = value_at(self._first.original(revision), place)
-        return known | {"spec": whole["spec"]} if value_at(whole, "spec") else dict(known)
-
-    def _as_version(self, before: _Version, template: Value, new: Workload) -> Workload:
-        """Let the template equal an earlier one only if it does so in all fields."""
-        versions = self._versions.setdefault(ObjectName.of(new), [before])
-        if not changed_fields(before.template, template):
-            return new
-        if same := [each for each in versions if not changed_fields(each.template, template)]:
-            new = new.with_templates_of(same[0].item)
-        elif any(each.item.templates == new.templates for each in versions):
-            new = new.with_template_annotation(CHANGED_FIELDS, f"version {len(versions) + 1}")
-        versions.append(_Version(template, new))
-        return new
-
-    def _immutable(self, old: Object, new: Object) -> Iterator[str]:
-        kind = BY_TYPE[type(old)]
-        rules = update_rules(kind_with_group(kind.api_version, kind.kind), self.release.minor)
-        was, now = (as_document(replace(each, metadata=old.metadata)) for each in (old, new))
-        for change in rules.refused_changes(rules.as_stored(was), rules.as_stored(now)):
-            if (field := ".".join(change.path).replace(".[", "[")) != SIZE:
-                yield f"{field} cannot be changed"
-
-    def _refused_sizes(self, old: Object | None, new: Object) -> list[InvalidField]:
-        if not isinstance(new, PersistentVolumeClaim):
-            return []
-        before = old if isinstance(old, PersistentVolumeClaim) else None
-        return list(refused_sizes(before, new, Admission(self.snapshot, self.release)))
-
-    def _refuse(
-        self, shown: str, item: Object, more: Iterator[str], known: set[str] | None = None
-    ) -> None:
-        """Raise RefusedError for the first problem that a stored object does not have already."""
-        for problem in (*more, *problems_of(item)):
-            if problem not in (known or ()):
-                raise _refusal(shown, problem)
-
-    def _keep_original(self, item: Object, document: Value) -> None:
-        kept = ChainMap({(type(item), key_of(item)): document}, self.snapshot.originals)  # type: ignore[arg-type]
-        self.snapshot = replace(self.snapshot, originals=kept)
-
-    def _stored(self, old: Object | None, new: Object, document: Value) -> Write:
-        if type(new) in APPLIED:  # the controllers of a simulation change the other kinds
-            self._documents[ObjectName.of(new)] = document
-        self.snapshot = self.snapshot.with_objects([new])
-        return Write(old, new)
+    def _stored(self, write: Write, proposal: Proposal) -> Write:
+        old, new = proposal.old, write.new
+        if isinstance(old, APPLIED) and isinstance(new, Workload):
+            new = self.revisions.add(old, new, proposal.before, proposal.after)
+        of_pods = (each for each in write.problems if each.fault is Fault.OF_PODS and each.path)
+        if isinstance(new, Workload) and (invalid := next(of_pods, None)):
+            new = new.with_template_annotation(INVALID_POD, invalid.message)
+        self.known.store(write.name, Known(proposal.after, proposal.is_whole))
+        if new is not None:
+            self.snapshot = self.snapshot.with_objects([new])
+        return replace(write, new=new)
 
 
-def lacking_pods(snapshot: Snapshot) -> list[Workload]:
-    """Return the workloads whose controllers have not created all their pods."""
-    parents = snapshot.all(Deployment).values()
-    return [*short_workloads(snapshot), *(d for d in parents if has_failure_on_record(snapshot, d))]
+def _proposed(
+    named: Named,
+    method: Method,
+    stored: tuple[Object | None, Known | None, FieldOwners],
+    last: Value | None,
+) -> tuple[Proposal, Apply | None]:
+    """Return the version that a manifest makes of an object, and the apply if it is an update."""
+    (old, known, owners), manifest = stored, dict(named.manifest or {})
+    proposal, apply = Proposal(named=named, after=manifest, may_fill_in=method.may_fill_in), None
+    if known is not None:
+        apply = Apply(manifest, known.document, last, owners, method, named.type, known.is_whole)
+        proposal = replace(
+            proposal,
+            after=apply.merged(_comparable(manifest, old, known, last)),
+            before=known.document,
+            old=old,
+            last=last,
+            is_whole=known.is_whole,
+            knows_owners=apply.knows_owners,
+        )
+    after = as_stored(proposal.after)
+    if method.tool is KUBECTL and method.server_side is False:
+        after = with_last_applied(after, manifest)
+    return replace(proposal, after=after), apply
 
 
-def with_last_applied(document: Mapping[str, Any], manifest: Mapping[str, Any]) -> Value:
-    """Return an object with the annotation from which the next apply learns what was dropped."""
-    note = {"metadata": {"annotations": {LAST_APPLIED: json.dumps(manifest, default=str)}}}
-    merged: Value = merge_manifest(note, document, client_side=True)
-    return merged
+def _comparable(manifest: Value, old: Object | None, known: Known, last: Value | None) -> Value:
+    """Return the part of a manifest that can be merged into what is known of the object."""
+    if isinstance(old, Pod) and last is not None and last.get("spec") == manifest.get("spec"):
+        return manifest | {"spec": known.document.get("spec")}  # admission has added to it
+    if known.is_whole or not isinstance(old, APPLIED):
+        return manifest
+    spec = as_saved(as_stated(manifest, type(old)), manifest.get("spec") or {}, old)
+    return manifest | {"spec": spec}
 
 
-def pod_spec_in(document: Value) -> Value | None:
-    """Return the pod spec of a pod, a workload or a CronJob; None for other objects."""
-    paths = "spec.jobTemplate.spec.template.spec", "spec.template.spec", "spec"
-    specs = (value_at(document, path) for path in paths)
-    return next((spec for spec in specs if isinstance(spec, dict) and "containers" in spec), None)
-
-
-def containers_in(document: Value, *, with_init: bool = True) -> list[Value]:
-    """Return the containers of an object, which the caller may change."""
-    spec = pod_spec_in(document) or {}
-    lists = spec.get("initContainers") if with_init else None, spec.get("containers")
-    return [each for items in lists for each in items or () if isinstance(each, dict)]
-
-
-def _with_edited_references(item: Object, before: Value, after: Value) -> Object:
-    """Follow an edit of the fields that a snapshot has only as annotations."""
-    if (account := account_in(item, after)) and account != account_in(item, before):
-        item = with_annotation(item, ACCOUNT, account)
-    if requirements_in(item, after) != requirements_in(item, before):
-        item = with_annotation(item, REQUIRES, "")  # it may have replaced any of the saved ones
-    return item
-
-
-def _template(document: Value) -> Value:
-    return value_at(document, "spec.template") or {}
-
-
-def _converted(document: Any, kind: type[Object], shown: str) -> Object:
-    try:
-        return convert(document, kind)
-    except WrongTypeError as error:
-        raise _refusal(shown, str(error), error.hint) from None
-
-
-def _refusal(shown: str, problem: str, hint: str | None = None) -> RefusedError:
-    return RefusedError(f"the API server refuses {shown}: {problem}", hint)
+def _with_wrong_type(write: Write, error: WrongTypeError) -> Write:
+    refusal = InvalidField("", str(error), fault=Fault.VALUE)
+    return replace(write, problems=write.problems or (refusal,), is_malformed=True)

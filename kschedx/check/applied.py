@@ -11,13 +11,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from kschedx.api.core import Namespace, ServiceAccount
-from kschedx.api.meta import Object, StringMap
+from kschedx.api.core import ServiceAccount
+from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
-from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
+from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.release import Release
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
-from kschedx.api.vertical_autoscaler import VerticalPodAutoscaler
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import Workload
 from kschedx.base.record import Record, cached_property, replace
@@ -51,10 +50,9 @@ from kschedx.simulate.sampling import sample_effects
 from kschedx.simulate.world import World
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.admit import Admission
-from kschedx.snapshot.admission.defaults import apply_defaults, with_defaults
+from kschedx.snapshot.admission.defaults import apply_defaults
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
-_WITH_NEW_SPEC = (PodDisruptionBudget, ResourceQuota, VerticalPodAutoscaler)
 _CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
 """The kinds of objects that the simulation creates itself, so that controllers react."""
 
@@ -266,15 +264,13 @@ def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:
 
     Workloads, pods and volume claims are left out, because the simulation creates them.
     """
-    cluster, new_objects = delivery.cluster, with_defaults(delivery.manifests.objects, server)
-    base = delivery.applier.base or Snapshot()
+    cluster = delivery.cluster
     unread = {kind.name for kind in kinds.ALL if not cluster.read(kind.type_if_loaded)}
     snapshot = replace(cluster, unread=cluster.unread | unread)
-    for kind, items in new_objects.objects.items():
+    for kind, items in delivery.manifests.objects.objects.items():
         if kind not in _CREATED_IN_SIMULATION:
             snapshot = snapshot.with_objects(
-                _apply_over(cluster.get(kind, key), item, base.get(kind, key))
-                for key, item in items.items()
+                _stored(item, delivery, server) for item in items.values()
             )
     accounts = delivery.manifests.service_accounts
     return snapshot.with_objects(
@@ -282,26 +278,13 @@ def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:
     )
 
 
-def _apply_over(before: Object | None, item: Object, last: Object | None) -> Object:
-    """Return the object that the cluster stores after `item` is applied.
-
-    `before` is the existing object, and `last` its base manifest. An existing disruption budget,
-    quota or VerticalPodAutoscaler gets the new spec, and a namespace the new labels and
-    annotations. Any other existing object is kept if it has a `status`, and else replaced.
-    """
-    if before is None:
-        if isinstance(item, PersistentVolume):  # its controller ends the phase Pending at once
-            return replace(item, status=PersistentVolumeStatus(phase="Available"))
-        return item
-    if isinstance(item, _WITH_NEW_SPEC) and type(item) is type(before):
-        return replace(before, spec=item.spec)
-    if isinstance(item, Namespace):
-        old, base, new = before.metadata, (last or Namespace()).metadata, item.metadata
-        labels = _applied_map(old.labels, base.labels, new.labels)
-        annotations = _applied_map(old.annotations, base.annotations, new.annotations)
-        return replace(before, metadata=replace(old, labels=labels, annotations=annotations))
-    return before if hasattr(item, "status") else item
-
-
-def _applied_map(stored: StringMap, last: StringMap, new: StringMap) -> StringMap:
-    return {key: value for key, value in stored.items() if key not in last} | new
+def _stored(manifest: Object, delivery: Delivery, server: Release) -> Object:
+    """Return what the cluster has after the write of a manifest."""
+    before = delivery.cluster.get(type(manifest), key_of(manifest))
+    if before is not None:
+        write = delivery.sync.write_of(manifest)
+        return (write and write.new) or before
+    item = apply_defaults(manifest, server)
+    if isinstance(item, PersistentVolume):  # its controller ends the phase Pending at once
+        return replace(item, status=PersistentVolumeStatus(phase="Available"))
+    return item

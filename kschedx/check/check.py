@@ -223,7 +223,7 @@ def compare_with_base(
     if change.base is None:
         return list(findings), []
     last = ManifestChange(change.base, server_side=change.server_side)
-    base = plan_delivery(last, delivery.before, delivery.applier.server)
+    base = plan_delivery(last, delivery.before, delivery.sync.release)
     blocking = {finding.object for finding in findings if finding.rule == BlocksDrain.code}
     of_base, with_base = find(base, with_fixes=False, suspected=blocking)
     old_errors = {(f.key, f.label, f.amount) for f in of_base if is_error(f)}

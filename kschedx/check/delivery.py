@@ -5,37 +5,37 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import TYPE_CHECKING, Final, Self
 
-from kschedx.api.core import Namespace, Service
+from kschedx.api.core import Namespace
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
+from kschedx.api.policy import LimitRange, ResourceQuota
 from kschedx.api.release import Release
-from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, StorageClass
-from kschedx.api.workloads.job import CronJob
+from kschedx.api.storage import PersistentVolume, StorageClass
 from kschedx.api.workloads.kruise import IN_PLACE
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.revision import ControllerRevision
 from kschedx.api.workloads.workload import Scalable, Workload
+from kschedx.apiserver.apply import Method
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import agree, join_names
 from kschedx.check.findings import deletions
 from kschedx.check.scaling import stored_scalers
+from kschedx.check.sync import Sync
 from kschedx.check.targets import SAME, CheckTarget, targets
 from kschedx.cluster.clock import Calendar
 from kschedx.cluster.ownership import Owner, owner_of, replicas_of
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
 from kschedx.ecosystem.deploy_tools import (
     ARGO_CD,
     ARGO_CD_HOOK,
-    RELEASE_NAMESPACE,
     UNKNOWN,
     has_option,
     release_of,
 )
 from kschedx.rows.row import Label, Row
-from kschedx.snapshot.admission.apply import Applier, has_all_fields
 from kschedx.snapshot.admission.field_owners import FieldOwners, field_owners
 from kschedx.snapshot.admission.unread_fields import unknown_fields_of
 from kschedx.snapshot.files.hooks import Hook, HookRules
@@ -53,23 +53,6 @@ _OUTLIVE_DELETION: Final = (Namespace, Node, PersistentVolume)
 """The kinds whose deletion is not simulated."""
 _ALWAYS: Final = ("", "default", "kube-node-lease", "kube-public", "kube-system")
 """The namespaces that every cluster has, and that of objects without one."""
-IN_RELEASES: Final[tuple[type[Object], ...]] = (
-    *APPLIED,
-    CronJob,
-    HorizontalPodAutoscaler,
-    PersistentVolumeClaim,
-    Service,
-    LimitRange,
-    PodDisruptionBudget,
-    ResourceQuota,
-)
-"""The kinds of objects to search when looking for the objects of a Helm release.
-
-Other kinds are skipped, because a controller may have copied the release's name onto them.
-"""
-UNSEEN_IN_RELEASES: Final = (
-    "whether Helm deletes ConfigMaps, Secrets, rights or custom resources is not known"
-)
 
 
 class ManifestChange(Record):
@@ -130,7 +113,7 @@ class Delivery(Record, dict=True):
 
     before: Snapshot
     manifests: Manifests
-    applier: Applier
+    sync: Sync
     targets: tuple[CheckTarget, ...]
     pruned: tuple[Object, ...] = ()
     """The objects in the cluster that are deleted because the manifests no longer have them."""
@@ -151,7 +134,7 @@ class Delivery(Record, dict=True):
     @property
     def unknown_fields(self) -> Iterator[tuple[ObjectName, str]]:
         """The resources that have or lose fields unknown to kschedx, each with the reason."""
-        base = self.applier.base or Snapshot()
+        base = self.sync.last
         for item in self.manifests.items:
             last = base.get(type(item), key_of(item))
             if paths := unknown_fields_of(item) or unknown_fields_of(last):
@@ -166,7 +149,7 @@ class Delivery(Record, dict=True):
 
     def limits(self, failing: Collection[ObjectName] = ()) -> tuple[str, ...]:
         """Return notes on incomplete input, and on what is not covered of custom resources."""
-        base = self.applier.base or Snapshot()
+        base = self.sync.last
         notes = (*self.manifests.written.warnings, *base.warnings, *self._new_namespaces())
         notes += tuple(self._unread_scalers())
         if not self.resources:
@@ -222,12 +205,12 @@ class Delivery(Record, dict=True):
 
     @property
     def _partly_known(self) -> Iterator[CheckTarget]:
-        base = self.applier.base or Snapshot()
+        base = self.sync.last
         return (
             target
             for target in self.targets
             if isinstance(target.before, ROLLED_OUT)
-            and not has_all_fields(target.before, self.before)
+            and not self.before.has_all_fields(target.before)
             and base.get(type(target.before), key_of(target.before)) is None
         )
 
@@ -288,19 +271,24 @@ def plan_delivery(
         deploy_tool = ARGO_CD
     rules = HookRules(deploy_tool, upgrades=bool(stored))
     manifests = replace(change.manifests, hook_rules=rules)
-    base = None if change.base is None else change.base.written
-    applier = Applier(cluster, manifests.written, server, base, assume_removal, server_side)
+    method = Method(
+        server_side=server_side, removes_if_owner_unknown=assume_removal, may_fill_in=True
+    )
+    sync = Sync(cluster, manifests, server, change.base, method, release.deploy_tool)
+    delivery = Delivery(cluster, manifests, sync, (), (), release, (), change.base)
+    pruned = tuple(
+        _pruned_objects(change, (*last, *_dropped_scalers(change, last, cluster)), delivery)
+    )
+    sync = replace(sync, pruned=pruned)
     resources: tuple[ResourceChange, ...] = ()
     if any(manifests.objects.all(kind.type) for kind in OPERATED):
         from kschedx.check.operated import resource_changes
 
-        resources = resource_changes(manifests, applier)
-    delivery = Delivery(cluster, manifests, applier, (), (), release, resources, change.base)
-    pruned = tuple(
-        _pruned_objects(change, (*last, *_dropped_scalers(change, last, cluster)), delivery)
-    )
+        resources = resource_changes(sync)
     operated = filter(None, (resource.target for resource in resources))
-    return replace(delivery, pruned=pruned, targets=targets(manifests, applier, pruned, operated))
+    return replace(
+        delivery, sync=sync, pruned=pruned, resources=resources, targets=targets(sync, operated)
+    )
 
 
 def _has_left_server_side(stored: Sequence[Object], owners: Sequence[FieldOwners]) -> bool:
@@ -333,22 +321,6 @@ def _applied_last(change: ManifestChange, cluster: Snapshot) -> list[Object]:
     return [item for item in stored if not isinstance(item, HorizontalPodAutoscaler)]
 
 
-def objects_of_release(cluster: Snapshot, namespace: str, name: str) -> Iterator[Object]:
-    """Yield the objects whose annotations show that they belong to a Helm release."""
-    stored = (item for kind in IN_RELEASES for item in cluster.all(kind).values())
-    return (
-        item
-        for item in stored
-        if is_in_release(item, namespace, name) and not item.metadata.controller
-    )
-
-
-def is_in_release(item: Object, namespace: str, name: str) -> bool:
-    """Return whether an object has the annotations of a release."""
-    home = item.metadata.annotations.get(RELEASE_NAMESPACE)
-    return release_of(item, item) == name and namespace in (home, item.namespace)
-
-
 def _dropped_scalers(
     change: ManifestChange, last: Sequence[Object], cluster: Snapshot
 ) -> Iterator[Object]:
@@ -373,7 +345,7 @@ def _pruned_objects(
         if (
             stored is None
             or isinstance(stored, _OUTLIVE_DELETION)
-            or change.manifests.written.get(kind, key) is not None
+            or ObjectName.of(item).parts in change.manifests.documents
             or delivery.manifests.hook_rules.events(item)
         ):
             continue
@@ -382,7 +354,7 @@ def _pruned_objects(
         # Without a base, the manifests may be only a part of their release.
         is_whole = change.release and release_of(stored, stored) == change.release
         certain = is_whole or (deploy_tool.keeps_releases and change.base is not None)
-        by_default = certain or delivery.applier.removes_if_owner_unknown
+        by_default = certain or delivery.sync.method.removes_if_owner_unknown
         kept = owners.kept or has_option(item, *deploy_tool.keep)
         if not kept and (by_default if change.prune is None else change.prune):
             yield stored
@@ -407,7 +379,7 @@ def find_unknown_removals(keeping: Delivery, change: ManifestChange) -> UnknownR
 
     `keeping` is the plan that assumes they all stay. Return None if no removal is uncertain.
     """
-    removing = plan_delivery(change, keeping.before, keeping.applier.server, assume_removal=True)
+    removing = plan_delivery(change, keeping.before, keeping.sync.release, assume_removal=True)
     pairs = zip(keeping.targets, removing.targets, strict=False)
     changed = [str(one.shown) for one, other in pairs if _differ_in_fields(one, other)]
     pruned = [str(ObjectName.of(item)) for item in removing.pruned if item not in keeping.pruned]

@@ -73,6 +73,8 @@ class Suspect(Record):
     """Whether `path` is relative to the pod spec instead of the top of the manifest."""
     object: ObjectName | None = None
     """The object that has the field; None if that is the object that the finding is about."""
+    hides_value: bool = False
+    """Whether an excerpt shows only its key, as the value may be secret."""
 
     def paths_in(self, kind: str) -> tuple[FieldPath, ...]:
         """Return the path from the top of an object of this kind, once for each template."""

@@ -20,12 +20,12 @@ from kschedx.check.rules.claim_unusable import ClaimUnusable
 from kschedx.check.rules.rollout_at_risk import RolloutAtRisk
 from kschedx.check.rules.rule import CheckContext, RuleScope
 from kschedx.check.rules.unschedulable import Unschedulable
+from kschedx.check.sync import Sync
 from kschedx.check.targets import WITH_PODS, targets
 from kschedx.cluster.ownership import templates_of
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import UNKNOWN
 from kschedx.rows.row import Label, Row
-from kschedx.snapshot.admission.apply import Applier
 from kschedx.snapshot.files.hooks import Hook, HookRules
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, key_of
@@ -119,11 +119,9 @@ def check_alone(
 ) -> Iterator[Finding]:
     """Apply only these objects to the cluster `start`, and run the rules about new pods."""
     plane = context.applied.control_plane
-    applier = Applier(start, manifests.written, plane.server)
-    all_targets = targets(
-        manifests, applier, (), filter(None, (change.target for change in resources))
-    )
-    delivery = Delivery(start, manifests, applier, all_targets, resources=resources)
+    sync = Sync(start, manifests, plane.server)
+    all_targets = targets(sync, filter(None, (change.target for change in resources)))
+    delivery = Delivery(start, manifests, sync, all_targets, resources=resources)
     applied = apply(delivery, plane, with_fixes=context.applied.with_fixes)
     scopes = RuleScope.POD_CREATION, RuleScope.PLACEMENT
     rules = [rule for rule in context.rules if rule.scope in scopes]
@@ -143,4 +141,11 @@ def _manifests_of_hooks(manifests: Manifests, hooks: Sequence[Hook]) -> Manifest
     }
     for hook in hooks:
         objects.setdefault(type(hook.item), {})[key_of(hook.item)] = hook.item
-    return Manifests(Snapshot(objects, sources=manifests.written.sources), hook_rules=_NO_HOOKS)
+    names = (ObjectName.of(item).parts for items in objects.values() for item in items.values())
+    return Manifests(
+        Snapshot(objects, sources=manifests.written.sources),
+        hook_rules=_NO_HOOKS,
+        documents={
+            name: manifests.documents[name] for name in names if name in manifests.documents
+        },
+    )

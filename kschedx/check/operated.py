@@ -10,7 +10,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from itertools import count, islice
-from typing import Any, Final
+from typing import Final
 
 from kschedx.api.meta import ObjectMeta, OwnerReference
 from kschedx.api.optional import QUEUE_LABEL
@@ -35,6 +35,7 @@ from kschedx.check.pod_sets import (
     without_pods,
 )
 from kschedx.check.resource_change import PlannedStage, ResourceChange
+from kschedx.check.sync import Sync
 from kschedx.check.targets import CHANGED, NEW, SAME, SCALED, CheckTarget
 from kschedx.cluster.operated.additions import overriding_fields, unknown_additions
 from kschedx.cluster.operated.places import Place
@@ -44,14 +45,12 @@ from kschedx.cluster.operated.run_pods import STAGES, Stage, overcommitted_machi
 from kschedx.cluster.operators import Operated, operators_of_pod
 from kschedx.cluster.ownership import Owner, controllers
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.operators import NO_SCALE_DOWN, SPREAD, Scalar
+from kschedx.ecosystem.operators import NO_SCALE_DOWN, SPREAD
 from kschedx.ecosystem.pod_replacement import PARTS
 from kschedx.simulate.named_pods import MAX_SET_SIZE, named_pods, replacement_for
-from kschedx.snapshot.admission.apply import Applier
-from kschedx.snapshot.custom_resources import CustomResource, shape_of
-from kschedx.snapshot.files.manifests import Manifests
+from kschedx.snapshot.custom_resources import CustomResource
 from kschedx.snapshot.kinds import BY_TYPE
-from kschedx.snapshot.snapshot import Snapshot, key_of
+from kschedx.snapshot.snapshot import key_of
 
 _Sets = Mapping[str, PodSet]
 """Sets of pods by their prefix."""
@@ -60,20 +59,20 @@ MAX_STAGES: Final = 30
 """Maximum number of different pods that are checked for one run. Each takes a simulation."""
 
 
-def resource_changes(manifests: Manifests, applier: Applier) -> tuple[ResourceChange, ...]:
+def resource_changes(sync: Sync) -> tuple[ResourceChange, ...]:
     """Compare each custom resource of the manifests with the cluster."""
     groups: dict[tuple[str, Operated], list[CustomResource]] = {}
-    for item in resources_in(manifests.objects):
+    for item in resources_in(sync.manifests.objects):
         groups.setdefault((item.namespace, whole_of(item)), []).append(item)
-    planner = _Planner(manifests, applier)
+    planner = _Planner(sync)
     return tuple(planner.plan(whole, written) for (_, whole), written in groups.items())
 
 
 class _Planner:
     """Works out the pods that custom resources have after the manifests are applied."""
 
-    def __init__(self, manifests: Manifests, applier: Applier) -> None:
-        self._manifests, self._applier, self._cluster = manifests, applier, applier.stored
+    def __init__(self, sync: Sync) -> None:
+        self._manifests, self._sync, self._cluster = sync.manifests, sync, sync.stored
         self._workloads = {Owner.of(item): item for item in named_pods(self._cluster)}
         self._taken = set(self._cluster.all(Pod))
         self._pods: dict[tuple[str, Operated | Owner], list[Pod]] = {}
@@ -85,8 +84,7 @@ class _Planner:
                     self._pods.setdefault((pod.namespace, top), []).append(pod)
 
     def plan(self, whole: Operated, written: Sequence[CustomResource]) -> ResourceChange:
-        namespace, applier = written[0].namespace, self._applier
-        known = (applier.base or Snapshot(), self._cluster)
+        namespace, known = written[0].namespace, (self._sync.last, self._cluster)
         old = {
             ObjectName.of(item): item
             for snapshot in known
@@ -211,18 +209,12 @@ class _Planner:
 
     def _applied(self, item: CustomResource) -> CustomResource:
         """Return the resource as the cluster stores it after its manifest is applied."""
-        snapshots = self._cluster, self._applier.base or Snapshot()
-        stored, last = (snapshot.get(type(item), key_of(item)) for snapshot in snapshots)
-        if stored is None or self._applier.skips(stored, item):
+        stored, write = self._cluster.get(type(item), key_of(item)), self._sync.write_of(item)
+        if stored is None or write is None or not isinstance(new := write.new, CustomResource):
             return stored or item
-        removes = last is None and self._applier.removes_if_owner_unknown
-        shape = shape_of(item.group, item.kind)
-        spec = _merged(shape, stored.spec, item.spec, last and last.spec, removes=removes)
-        marks = {}
-        for name in ("annotations", "labels"):
-            has, gone, now = (getattr(o.metadata, name) if o else {} for o in (stored, last, item))
-            marks[name] = {key: value for key, value in has.items() if key not in gone} | now
-        return replace(item, metadata=replace(item.metadata, **marks), spec=spec)
+        annotations = {**new.metadata.annotations, **item.metadata.annotations}
+        metadata = replace(item.metadata, labels=new.labels, annotations=annotations)
+        return replace(item, metadata=metadata, spec=new.spec)
 
     def _with_rollout(
         self, change: ResourceChange, before: NamedPods, was: _Sets, sets: Sequence[PodSet]
@@ -451,27 +443,3 @@ def _why_partly(sets: Sequence[PodSet], was: _Sets, pods: Sequence[Pod]) -> str:
         for path in sorted({*now, *unknown_additions(old.place, old.spec)} - same):
             return f"its field {re.split('[./]', path)[-1]} is not modelled"
     return ""
-
-
-def _merged(shape: Any, stored: Any, stated: Any, last: Any, *, removes: bool) -> Any:
-    """Merge a manifest into a stored spec. A list or a pod's setting is replaced as a whole.
-
-    A field that the manifest lacks goes if `last`, the previous manifest, had it. With `removes`, a
-    pod's setting goes in any case; a single value may be a default, and stays.
-    """
-    if isinstance(shape, dict) and isinstance(stored, dict) and isinstance(stated, dict | None):
-        before = last if isinstance(last, dict) else {}
-        merged = {
-            key: _merged(
-                shape[key],
-                stored.get(key),
-                (stated or {}).get(key),
-                before.get(key),
-                removes=removes,
-            )
-            for key in shape
-        }
-        gone = stated is None and (last is not None or removes)
-        return None if gone and all(value is None for value in merged.values()) else merged
-    gone = last is not None or (removes and not isinstance(shape, Scalar))
-    return stated if stated is not None or gone else stored

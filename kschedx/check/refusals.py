@@ -2,13 +2,11 @@
 
 from collections.abc import Iterator, Mapping
 
-from kschedx.api.validation import InvalidField
+from kschedx.api.validation import Fault, InvalidField
 from kschedx.base.record import replace
 from kschedx.base.words import join_names
 from kschedx.check.delivery import Delivery
 from kschedx.check.findings import keep_old_value
-from kschedx.check.fixed_fields import refused_by_table
-from kschedx.check.object_updates import refused_in
 from kschedx.check.targets import WITH_PODS, CheckTarget
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.edits.manual import APPLY, ManualStep
@@ -17,7 +15,7 @@ from kschedx.fixes.order import choose
 from kschedx.fixes.remedy_kinds import RemedyKind
 from kschedx.rows.row import Label, Row
 from kschedx.simulate.control_plane import ControlPlane
-from kschedx.snapshot.admission.validation import invalid_fields
+from kschedx.snapshot.kinds import BY_NAME
 
 
 def refused_fields(
@@ -30,16 +28,19 @@ def refused_fields(
     if certain:
         yield from ((t.shown, invalid) for t in delivery.targets for invalid in t.refused)
         yield from ((each.shown, each.refused) for each in delivery.resources if each.refused)
-        yield from refused_by_table(delivery)
-    hook_rules = delivery.manifests.hook_rules
-    for item in delivery.manifests.items:
-        if not isinstance(item, WITH_PODS) and not hook_rules.events(item):
-            refused = (*invalid_fields(item), *refused_in(item, delivery))
-            yield from (
-                (ObjectName.of(item), invalid)
-                for invalid in refused
-                if invalid.is_certain == certain
-            )
+    for name, invalid in problems_in(delivery, Fault.COMBINATION):
+        is_hook = delivery.manifests.hook_rules.events(
+            delivery.manifests.documents[name.parts].item
+        )
+        has_pods = name.kind in BY_NAME and BY_NAME[name.kind].type_if_loaded in WITH_PODS
+        if invalid.is_certain == certain and not (is_hook or has_pods):
+            yield name, invalid
+
+
+def problems_in(delivery: Delivery, fault: Fault) -> Iterator[tuple[ObjectName, InvalidField]]:
+    """Yield the problems of one kind, each with the name of its object."""
+    for name, write in delivery.sync.writes.items():
+        yield from ((name, each) for each in write.problems if each.fault is fault)
 
 
 def refusals_with_fixes(
@@ -76,6 +77,17 @@ def _may_keep(refused: InvalidField, fix: Fix | None) -> bool:
     is_offered = fix is not None and fix.remedy_kind is RemedyKind.ROLLBACK
     or_keep = refused.needs_recreation or bool(refused.remedy and refused.remedy.or_keep)
     return or_keep and not is_offered
+
+
+def invalid_fields(delivery: Delivery) -> Iterator[tuple[ObjectName, InvalidField]]:
+    """Yield the fields that are refused whatever the cluster has, such as for their format."""
+    for fault in (Fault.VALUE, Fault.UNKNOWN_FIELD):
+        yield from problems_in(delivery, fault)
+
+
+def unserved(delivery: Delivery) -> Iterator[tuple[ObjectName, InvalidField]]:
+    """Yield the manifests that are not served, unless they may be the files of another tool."""
+    return (pair for pair in problems_in(delivery, Fault.NOT_SERVED) if pair[1].remedy)
 
 
 def refusal_message(refused: InvalidField, fix: Fix | None = None) -> str:

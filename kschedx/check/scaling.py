@@ -9,7 +9,7 @@ Differences: a manifest with more replicas than now is tested with its own numbe
 autoscaler would remove pods after some minutes.
 """
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from itertools import product
 from typing import Final
 
@@ -18,6 +18,7 @@ from kschedx.api.meta import Object
 from kschedx.api.workloads.workload import Scalable
 from kschedx.base.record import Record, cached_property
 from kschedx.base.words import format_count
+from kschedx.check.sync import Sync
 from kschedx.cluster.ownership import replicas_of, templates_of
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.commands import kubectl
@@ -25,9 +26,7 @@ from kschedx.fixes.diffs import field_diff
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.remedy_kinds import RemedyKind
 from kschedx.rows.row import Label, Row
-from kschedx.snapshot.admission.apply import Applier
 from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.files.other_resources import ReplicaRange
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
@@ -90,24 +89,22 @@ class Scaling(Record):
 class Scalers(Record, dict=True):
     """The autoscalers of the cluster and of the manifests."""
 
-    manifests: Manifests
-    applier: Applier
-    pruned: Collection[Object]
+    sync: Sync
 
     @cached_property
     def _written(self) -> tuple[ReplicaRange, ...]:
-        return self.manifests.replica_ranges
+        return self.sync.manifests.replica_ranges
 
     @cached_property
     def _deleted(self) -> set[tuple[str, str]]:
-        scalers = (item for item in self.pruned if isinstance(item, HorizontalPodAutoscaler))
+        scalers = (item for item in self.sync.pruned if isinstance(item, HorizontalPodAutoscaler))
         return {ReplicaRange.of(item).key for item in scalers}
 
     @cached_property
     def _by_workload(self) -> Mapping[tuple[str, str, str], ReplicaRange]:
         """The autoscaler of each workload. That of the manifests wins, and a deleted one loses."""
         rewritten = {limits.key for limits in self._written}
-        stored = (each for _, each in stored_scalers(self.applier.stored))
+        stored = (each for _, each in stored_scalers(self.sync.stored))
         kept = (limits for limits in stored if limits.key not in rewritten)
         ranges = (*sorted(kept, key=lambda r: r.key not in self._deleted), *self._written)
         return {(limits.kind, limits.namespace, limits.name): limits for limits in ranges}
@@ -115,8 +112,12 @@ class Scalers(Record, dict=True):
     def stored_workloads(self) -> Iterator[tuple[Scalable, Source | None]]:
         """Yield the stored workloads that the manifests' autoscalers name, with their places."""
         for limits, kind in product(self._written, WORKLOADS):
-            item = self.applier.stored.get(kind, f"{limits.namespace}/{limits.name}")
-            if isinstance(item, Scalable) and self._of(item) is limits and item not in self.pruned:
+            item = self.sync.stored.get(kind, f"{limits.namespace}/{limits.name}")
+            if (
+                isinstance(item, Scalable)
+                and self._of(item) is limits
+                and item not in self.sync.pruned
+            ):
                 yield item, limits.source
 
     def _of(self, item: Scalable) -> ReplicaRange | None:
@@ -130,7 +131,7 @@ class Scalers(Record, dict=True):
         now, applied = replicas_of(before) if before else 0, item.replicas
         if before is not None and self._survives_removal(before):
             applied = now
-        if self.applier.stored.assumed_nodes and _stated(item, self.applier.manifests):
+        if self.sync.stored.assumed_nodes and _stated(item, self.sync.manifests.written):
             now = min(now, max(applied, limits.minimum))  # the base's number shows no load
         if why_off := self._why_off(limits, applied):
             return Scaling(limits.scaler, now, applied, applied, why_off)
@@ -160,19 +161,19 @@ class Scalers(Record, dict=True):
         This is for snapshots without field owners. If the number is not the base's, the
         autoscaler has set it and owns the field.
         """
-        owners = self.applier.owners(before)
+        owners = self.sync.owners(before)
         if not owners.server_side or owners.own is not None:
             return False
-        last = _stated(before, self.applier.base or Snapshot())
-        return _stated(before, self.applier.manifests) is None and last != replicas_of(before)
+        last = _stated(before, self.sync.last)
+        return _stated(before, self.sync.manifests.written) is None and last != replicas_of(before)
 
     def _cause_and_remedy(self, before: Object) -> tuple[str, ManualStep]:
         """Return the cause and the remedy of a drop."""
-        owners = self.applier.owners(before)
+        owners = self.sync.owners(before)
         tool = owners.deploy_tool
         # Helm compares with its last release, and the others with an annotation.
         has_annotation = not tool.keeps_releases and not owners.server_side
-        if (stated := _stated(before, self.applier.manifests)) is None:
+        if (stated := _stated(before, self.sync.manifests.written)) is None:
             apply = "an apply" if owners.server_side else "a client-side apply"
             cause = f"the manifest no longer has replicas, so {apply} resets them this one time"
             if has_annotation:

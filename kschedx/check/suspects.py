@@ -13,7 +13,7 @@ from typing import Final
 
 from kschedx.api.pod import PodSpec
 from kschedx.api.quantity import PODS, nano
-from kschedx.api.validation import InvalidField
+from kschedx.api.validation import Fault, InvalidField
 from kschedx.base.record import replace
 from kschedx.check.findings import Finding, Suspect
 from kschedx.cluster.pod_creation import CreationRefusal, ResourceRefusal
@@ -32,7 +32,7 @@ _NODE_AFFINITY: Final = ("affinity", "nodeAffinity", _REQUIRED, "nodeSelectorTer
 _SPREAD: Final = ("topologySpreadConstraints", Where(("whenUnsatisfiable",), "DoNotSchedule"))
 
 
-def in_pod(*path: str | Where) -> Suspect:
+def in_pod(*path: str | int | Where) -> Suspect:
     """Name a field of the pod spec, such as "priorityClassName", as a finding's possible cause."""
     return Suspect(path, in_pod=True)
 
@@ -59,13 +59,24 @@ BUDGET_LIMIT: Final = at("spec.maxUnavailable", "spec.minAvailable")
 PRIORITY_CLASS: Final = (in_pod("priorityClassName"),)
 
 
+_FREE_TEXT: Final = frozenset(
+    {"annotations", "args", "binaryData", "command", "data", "httpHeaders", "stringData", "value"}
+    | {"options", "parameters", "volumeAttributes"}
+)
+"""The fields that can hold anything, such as credentials."""
+
+
 def of_invalid(refused: InvalidField) -> tuple[Suspect, ...]:
     """Return a refused field and then its parents, since a manifest lacks a value that it drops."""
     path = tuple(
-        Where(("metadata", "name"), key[1:-1]) if key.startswith("[") else key
+        Where(("metadata", "name"), str(key)[1:-1]) if str(key).startswith("[") else key
         for key in refused.path or refused.field.split(".")
     )
-    return tuple(Suspect(path[:n]) for n in range(len(path), 0, -1) if isinstance(path[n - 1], str))
+    is_private = refused.fault is Fault.UNKNOWN_FIELD or (
+        refused.fault is Fault.VALUE and not _FREE_TEXT.isdisjoint(path)
+    )
+    ends = (n for n in range(len(path), 0, -1) if isinstance(path[n - 1], str))
+    return tuple(Suspect(path[:n], hides_value=is_private) for n in ends)
 
 
 def replicas(count: int) -> tuple[Suspect, ...]:
@@ -334,7 +345,7 @@ def places_of(manifests: Manifests) -> dict[ObjectName, Source | None]:
     """Return the position of each object. A built-in one is also there without its namespace."""
     others = {
         ObjectName(kind, its_namespace, name): manifest.source
-        for (kind, namespace, name), manifest in manifests.built_in.items()
+        for (kind, namespace, name), manifest in manifests.documents.items()
         for its_namespace in (namespace, "")
     }
     return others | {ObjectName.of(item): manifests.source(item) for item in manifests.items}
@@ -363,7 +374,10 @@ def with_fields(findings: Iterable[Finding], manifests: Manifests) -> Iterator[F
             place = name.kind.partition(".")[0], name.namespace, name.name, source.line
             paths = suspect.paths_in(name.kind)
             found = [
-                f for p in paths for text in texts_of(source.file) if (f := text.find(*place, p))
+                f
+                for p in paths
+                for text in texts_of(source.file)
+                if (f := text.find(*place, p, hides_value=suspect.hides_value))
             ]
             if len(found) != 1:  # of two templates, either may be meant
                 continue

@@ -1,13 +1,13 @@
 """The workloads of the manifests, each compared with its version in the cluster."""
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.quantity import nano
 from kschedx.api.release import Release
-from kschedx.api.validation import InvalidField
+from kschedx.api.validation import Fault, InvalidField
 from kschedx.api.workloads.job import NEXT_RUN, Job
 from kschedx.api.workloads.workload import (
     Rollable,
@@ -20,6 +20,7 @@ from kschedx.api.workloads.workload import (
 from kschedx.base.record import Record, replace
 from kschedx.check.findings import WorkloadDifference
 from kschedx.check.scaling import Scalers, Scaling
+from kschedx.check.sync import Sync
 from kschedx.cluster.ownership import (
     Owner,
     replicas_of,
@@ -30,16 +31,7 @@ from kschedx.cluster.ownership import (
     why_unread,
 )
 from kschedx.cluster.references import ObjectName
-from kschedx.ecosystem.deploy_tools import has_option
-from kschedx.snapshot.admission.apply import Applier, Update
 from kschedx.snapshot.admission.defaults import apply_defaults, with_referenced_template
-from kschedx.snapshot.admission.validation import (
-    gated_fields,
-    immutable_in_pod,
-    immutable_in_workload,
-    invalid_fields,
-    refused_by_kueue,
-)
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.kinds import ROLLED_OUT, WORKLOADS
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
@@ -113,24 +105,20 @@ class CheckTarget(Record):
         return "" if self.workload is None else why_not_simulated(self.workload)
 
 
-def targets(
-    manifests: Manifests,
-    applier: Applier,
-    pruned: Collection[Object],
-    others: Iterable[CheckTarget] = (),
-) -> tuple[CheckTarget, ...]:
+def targets(sync: Sync, others: Iterable[CheckTarget] = ()) -> tuple[CheckTarget, ...]:
     """Return the workloads and bare pods of the manifests, and `others`, by wave and place."""
+    manifests = sync.manifests
     workloads = [
-        _target(manifest, manifests, applier)
+        _target(manifest, sync)
         for kind in WITH_PODS
         for manifest in manifests.objects.all(kind).values()
     ]
-    workloads = list(_with_referenced_templates(workloads, applier.stored))
+    workloads = list(_with_referenced_templates(workloads, sync.stored))
     workloads = [
-        replace(target, unread=unread_owner(target.item, applier.stored))
-        for target in _autoscaled(workloads, Scalers(manifests, applier, pruned))
+        replace(target, unread=unread_owner(target.item, sync.stored))
+        for target in _autoscaled(workloads, Scalers(sync))
     ]
-    workloads += (*_next_jobs(manifests, applier.server), *others)
+    workloads += (*_next_jobs(manifests, sync.release), *others)
     places = {(kind.kind_name, key): n for n, (kind, key) in enumerate(manifests.written.sources)}
 
     def order(target: CheckTarget) -> tuple[int, int]:
@@ -171,36 +159,31 @@ def _key(name: ObjectName) -> tuple[str, str]:
     return name.kind, f"{name.namespace}/{name.name}"
 
 
-def _target(manifest: Object, manifests: Manifests, applier: Applier) -> CheckTarget:
-    before = applier.stored.get(type(manifest), key_of(manifest))
-    item = apply_defaults(manifest, applier.server)
-    name, place = ObjectName.of(manifest), manifests.source(manifest)
-    invalid = (*invalid_fields(item), *gated_fields(item, applier.server, None))
-    new = CheckTarget(item, None, name, place, NEW, invalid, replaces=before)
-    if before is None or manifests.hook_rules.deletes_first(manifest):
-        return new
-    if applier.skips(before, manifest):
+def _target(manifest: Object, sync: Sync) -> CheckTarget:
+    before, write = sync.stored.get(type(manifest), key_of(manifest)), sync.write_of(manifest)
+    name, place = ObjectName.of(manifest), sync.manifests.source(manifest)
+    if write is None and before is not None:
         return CheckTarget(before, before, name, place, SAME)
-    if isinstance(manifest, Pod):
-        update, refused = Update(before), tuple(immutable_in_pod(manifest, applier))
-    else:
-        update = applier.update(before, manifest)
-        refused = tuple(immutable_in_workload(before, update, applier.server))
-        applied = item if refused else update.item  # a new object keeps no stored field
-        refused += tuple(refused_by_kueue(before, update.item, applier.stored))
-        refused += tuple(invalid_fields(applied) if applied is not before else ())
-        refused += tuple(gated_fields(update.item, applier.server, before))
-    deploy_tool = update.owners.deploy_tool
-    if has_option(manifest, deploy_tool.force) and (
-        refused or has_option(manifest, deploy_tool.replace)
-    ):
-        return new
-    item = before if runs_to_completion(before) else update.item  # its pods stay as they are
-    stops = (
-        deploy_tool.stops_at_conflicts if update.owners.server_side and update.overwrites else ""
+    problems = write.refusals if write else []
+    refused = tuple(each for each in problems if each.fault is Fault.COMBINATION)
+    if write is None or write.old is None or before is None:
+        item = apply_defaults(manifest, sync.release)
+        if isinstance(item, Workload) and write and isinstance(write.new, Workload):
+            item = item.with_templates_of(write.new)
+        return CheckTarget(item, None, name, place, NEW, refused, replaces=before)
+    # The pods of a Job stay as they are.
+    item = write.item if write.changes_spec and not runs_to_completion(before) else before
+    stops = any(each.fault is Fault.CONFLICT for each in problems)
+    return CheckTarget(
+        item,
+        before,
+        name,
+        place,
+        _change(before, item),
+        refused,
+        tuple(field.removeprefix("spec.") for field in write.overwrites),
+        sync.owners(before).deploy_tool.stops_at_conflicts if stops else "",
     )
-    change = _change(before, item)
-    return CheckTarget(item, before, name, place, change, refused, update.overwrites, stops)
 
 
 def _autoscaled(written: list[CheckTarget], scalers: Scalers) -> Iterator[CheckTarget]:

@@ -37,7 +37,9 @@ _WHY: Final = Row(Label.WHY, "Argo CD starts a wave only when the one before it 
 def check_waves(delivery: Delivery) -> Iterator[Finding]:
     """Yield a finding for each hook, workload or claim that comes before what it needs."""
     manifests = delivery.manifests
-    if not any(SYNC_WAVE in each.item.metadata.annotations for each in manifests.built_in.values()):
+    if not any(
+        SYNC_WAVE in each.item.metadata.annotations for each in manifests.documents.values()
+    ):
         return
     for item in manifests.items:
         if isinstance(item, WITH_PODS) and manifests.hook_rules.runs(item) and replicas_of(item):
@@ -69,7 +71,7 @@ def _in_later_wave(
     """Return the object of this name that the same application has in a later wave."""
     phase, wave = manifests.wave(user.parts)
     is_namespaced = not kind.endswith("Class")
-    for key in manifests.built_in:
+    for key in manifests.documents:
         if (key[0], key[2]) == (kind, name) and (not is_namespaced or key[1] == user.namespace):
             its_phase, its_wave = manifests.wave(key)
             is_same = manifests.deployer(key).name == manifests.deployer(user.parts).name
@@ -79,7 +81,7 @@ def _in_later_wave(
 
 def _is_missing(delivery: Delivery, kind: str, name: str, user: Object) -> bool:
     """Return whether the cluster is known to lack an object, which the base does not have."""
-    cluster, base = delivery.before, delivery.base.built_in if delivery.base else {}
+    cluster, base = delivery.before, delivery.base.documents if delivery.base else {}
     if any((key[0], key[2]) == (kind, name) for key in base):
         return False
     if kind in CONFIG_KINDS:  # they are not read, so only a base or a first sync shows it
@@ -94,7 +96,7 @@ def _early_claim(delivery: Delivery, claim: PersistentVolumeClaim) -> Iterator[F
     """Yield a finding if a new claim waits for its first pod, which a later wave creates."""
     manifests, name = delivery.manifests, ObjectName.of(claim)
     cluster = delivery.with_policies
-    admitted = Admission(cluster, delivery.applier.server).claim(claim)
+    admitted = Admission(cluster, delivery.sync.release).claim(claim)
     storage = cluster.get(StorageClass, class_of(admitted))
     if storage is None or storage.volume_binding_mode != WAIT_FOR_FIRST_CONSUMER:
         return

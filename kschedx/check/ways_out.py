@@ -163,7 +163,7 @@ def _with_claims(way: _Way, before: Object, delivery: Delivery) -> _Way:
 def _recreations(target: CheckTarget, before: Object, delivery: Delivery) -> Iterator[_Way]:
     manifest = delivery.manifests.written.get(type(before), key_of(before))
     assert manifest is not None
-    item, name = apply_defaults(manifest, delivery.applier.server), target.shown
+    item, name = apply_defaults(manifest, delivery.sync.release), target.shown
     fresh = CheckTarget(item, None, name, target.place, NEW)
     where = f"{name.kind.lower()}/{name.name}", "-n", name.namespace
     start = f"Delete the {name.kind}"

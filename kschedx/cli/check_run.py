@@ -118,7 +118,9 @@ class CheckRun(Record, dict=True):
         return any(map(needs_rendering, own)) or not all(map(self._is_excluded, marked))
 
     def _plain(self, found: Sequence[Document]) -> Manifests:
-        return manifests_of(found, self._namespace, skip_others=self.skips_others)
+        return manifests_of(
+            found, self._namespace, skip_others=self.skips_others, keeps_malformed=True
+        )
 
     def _repository_answer(
         self, found: Sequence[Document], given: ManifestChange, rendering: RenderingOptions
@@ -189,7 +191,12 @@ class CheckRun(Record, dict=True):
     @cached_property
     def _cluster(self) -> tuple[Snapshot, Setup]:
         return read(
-            self.sources, self.display, self.autoscaler, namespace=self._namespace, live=self._live
+            self.sources,
+            self.display,
+            self.autoscaler,
+            namespace=self._namespace,
+            live=self._live,
+            writes=True,
         )
 
     def _cluster_for(

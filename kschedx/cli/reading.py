@@ -68,6 +68,7 @@ def read(
     with_head_start: bool = False,
     takes_excerpts: bool = False,
     with_reactions: bool = True,
+    writes: bool = False,
     assumed: "Snapshot | None" = None,
     on_raw: "Callable[[Snapshot], None]" = lambda _: None,
 ) -> "tuple[Snapshot, Setup]":
@@ -79,11 +80,13 @@ def read(
     `HeadStart`. Only a command that `takes_excerpts` accepts objects with unknown fields. An
     `assumed` cluster is used instead of reading one. `on_raw` gets the snapshot before defaults
     and admission, for `read_what_if`. Controllers react to --with and --without `with_reactions`.
+    A command that `writes` manifests compares them with objects of any kind.
     Raises KschedxError if an option or the input cannot be used.
     """
     from kschedx.api.pod import Pod
+    from kschedx.apiserver.what_if import apply_what_if
     from kschedx.base.record import replace
-    from kschedx.snapshot.files.load import apply_what_if, read_files
+    from kschedx.snapshot.files.load import read_files
     from kschedx.snapshot.kinds import OPERATED, find_kind, parse_object_name
 
     live = live or LiveCluster(sources)
@@ -106,6 +109,7 @@ def read(
                 max_bytes=limit,
                 namespace=namespace,
                 on_read=on_read,
+                keeps_unread=writes,
             )
     else:
         tried = () if need is Input.REPLAY else _candidate_namespaces(target, default)
@@ -153,7 +157,7 @@ def read_what_if(
     Raises KschedxError if the text or a name cannot be used.
     """
     from kschedx.api.pod import Pod
-    from kschedx.snapshot.files.load import apply_what_if
+    from kschedx.apiserver.what_if import apply_what_if
     from kschedx.snapshot.files.sources import Document
     from kschedx.snapshot.kinds import parse_object_name
 

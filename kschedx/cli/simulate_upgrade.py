@@ -256,7 +256,7 @@ def simulate_upgrade(
             output=writing,
         )
     refuse_stdin_twice([to or "", *(base or ()), *(sources.filenames or ())])
-    snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
+    snapshot, setup = read(sources, display, autoscaler, namespace=namespace, writes=bool(to))
     from kschedx.answers.upgrade import UpgradeOptions
     from kschedx.answers.upgrade_list import simulate_all
     from kschedx.answers.upgrade_target import RequestedChange, simulate_change

@@ -104,7 +104,7 @@ def try_commands(
         sources = sources._replace(context=script.context, kubeconfig=script.kubeconfig)
     own = ARGUMENTS.get()
     ARGUMENTS.set([word for word in own[: own.index("--") if "--" in own else None] if word != "-"])
-    snapshot, setup = read(sources, display, autoscaler, namespace=namespace)
+    snapshot, setup = read(sources, display, autoscaler, namespace=namespace, writes=True)
     from kschedx.answers.script import try_script
     from kschedx.answers.upgrade import UpgradeOptions
     from kschedx.base.record import replace

@@ -57,9 +57,9 @@ def managed_by(item: Object, snapshot: Snapshot, *, adds_field: bool = False) ->
 
     With `adds_field`, the patch in question only sets fields that the object lacks.
     """
-    from kschedx.snapshot.admission.field_owners import field_owners
+    from kschedx.snapshot.admission.field_owners import deployer_of
 
-    owners = field_owners(item, snapshot)
+    owners = deployer_of(item, snapshot)
     tool = owners.deploy_tool
     if _marks(item).get(ADD_ON_MODE) == "Reconcile":
         return _ADD_ON

@@ -25,6 +25,7 @@ from kschedx.api.quantity import (
 )
 from kschedx.api.scheduling import SYSTEM_PRIORITIES
 from kschedx.api.workloads.replicaset import ReplicaSet
+from kschedx.api.workloads.workload import INVALID_POD
 from kschedx.base.published import Hidden
 from kschedx.base.record import Record, replace
 from kschedx.cluster.accounting import (
@@ -134,6 +135,8 @@ def refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[Creatio
     `source` is the workload or revision whose template the pod has, or the manifest of a bare pod.
     """
     yield from namespace_deletion(admission.snapshot, pod.namespace)
+    if invalid := pod.metadata.annotations.get(INVALID_POD):
+        yield CreationRefusal("pod-invalid", invalid, about="invalid")
     yield from _missing_objects(pod, source, admission.snapshot)
     yield from _pod_security(pod, admission, source)
     limit_ranges = admission.limit_ranges.get(pod.namespace, ())

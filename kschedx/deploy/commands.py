@@ -5,33 +5,32 @@ from collections.abc import Callable, Iterator, Sequence
 from kschedx.api.core import Service, ServiceAccount
 from kschedx.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.api.node import Node
-from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.selectors import EVERYTHING
-from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import Rollable
-from kschedx.apiserver.server import Server, Write, with_last_applied
+from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.named import Named, OtherKind
+from kschedx.apiserver.write import Write
 from kschedx.base.errors import KschedxError
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.references import ObjectName
-from kschedx.deploy.contents import contents_after_patch, contents_after_write
-from kschedx.deploy.errors import RefusedError, UndecidedError
+from kschedx.deploy.contents import contents_after_patch
+from kschedx.deploy.errors import UndecidedError
 from kschedx.deploy.kubectl.edits import Edit
 from kschedx.deploy.mistakes import dropped_requests
-from kschedx.deploy.request import DeletedOwner, Request
-from kschedx.deploy.selection import Named, OtherKind, Selection
+from kschedx.deploy.request import DeletedOwner, Request, accepted
+from kschedx.deploy.script_server import ScriptServer
+from kschedx.deploy.selection import Selection
 from kschedx.deploy.treatment import Treatment, treatment_of
-from kschedx.fixes.commands import kubectl
 from kschedx.scenarios.drain.kubectl import DrainOptions
-from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.kinds import APPLIED, BY_TYPE, Kind
+from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.snapshot import Contents
 
 
 class Progress(Record):
     """What a command can ask between its parts."""
 
-    server: Callable[[], Server]
+    server: Callable[[], ScriptServer]
     has_failed: Callable[[], bool]
     """Whether the last part has failed."""
 
@@ -59,7 +58,7 @@ class Command(Record, kw_only=True):
         """Yield the steps of the command. Each is carried out before the next is asked for."""
         yield self
 
-    def send(self, server: Server) -> Request:
+    def send(self, server: ScriptServer) -> Request:
         """Make the command's changes in the server, and return them."""
         request = Request()
         for named in self.selection.named:
@@ -73,37 +72,43 @@ class Command(Record, kw_only=True):
             self._if_none_matches(server, request)
         return request
 
-    def _send_any(self, named: Named, server: Server, request: Request) -> None:
-        kind, snapshot = named.kind, server.snapshot
-        treatment = treatment_of(kind, named.name)
+    def _send_any(self, named: Named, server: ScriptServer, request: Request) -> None:
+        kind, treatment = named.kind, self._treatment(named, server)
+        if treatment is Treatment.SIMULATED and isinstance(kind, Kind):
+            self._send(named, kind, server, request)
+            return
+        self._send_unread(named, treatment, server, request)
+        if self.may_change:
+            server.known.forget(self._placed(named, server).address)
+
+    def _treatment(self, named: Named, server: ScriptServer) -> Treatment:
+        """Return what the simulation makes of an object. Raises UndecidedError."""
+        kind, treatment = named.kind, treatment_of(named.kind, named.name)
         if self.may_change:
             server.written.add((kind.name, named.name))
         if isinstance(kind, OtherKind):
-            self._send_unread(named, treatment, server, request)
-        elif kind.type is ServiceAccount and not server.has_read(ServiceAccount):
-            self._send_unread(named, Treatment.REFERRED_TO, server, request)
-        elif kind.type is Service and server.has_read(Service):  # the scheduler spreads by them
-            self._send(named, kind, server, request)
-        elif treatment is not Treatment.SIMULATED:
-            self._send_unread(named, treatment, server, request)
-        elif kind.name in snapshot.unread:
+            return treatment
+        if kind.type is ServiceAccount and not server.has_read(ServiceAccount):
+            return Treatment.REFERRED_TO
+        if kind.type is Service and server.has_read(Service):  # the scheduler spreads by them
+            return Treatment.SIMULATED
+        if treatment is Treatment.SIMULATED and kind.name in server.snapshot.unread:
             raise UndecidedError(f"no {kind.plural} were read")
-        else:
-            self._send(named, kind, server, request)
+        return treatment
 
     def _send_unread(
-        self, named: Named, treatment: Treatment, server: Server, request: Request
+        self, named: Named, treatment: Treatment, server: ScriptServer, request: Request
     ) -> None:
         """Handle an object that the simulation does not hold. Raises UndecidedError."""
         if treatment is Treatment.MAY_CHANGE_PODS:
             raise UndecidedError(f"what the {named.kind.name} does to pods is not simulated")
         request.not_simulated.append(named.kind.name)
 
-    def _if_none_matches(self, server: Server, request: Request) -> None:
+    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         """Refuse it. kubectl is silent for some verbs, but a wrong selector must not pass."""
         request.refusals.append(RefusedError(self._no_match(server), code="no-such-object"))
 
-    def _no_match(self, server: Server) -> str:
+    def _no_match(self, server: ScriptServer) -> str:
         named, selection = self.selection.named[0], self.selection
         place = ""
         if isinstance(named.kind, Kind) and named.kind.namespaced and not selection.everywhere:
@@ -112,18 +117,21 @@ class Command(Record, kw_only=True):
             return f"there is no such {named.kind.name}{place}"
         return f"no {named.kind.name}{place} matches {selection.labels}"
 
-    def _address(self, named: Named, server: Server) -> tuple[str, str, str]:
+    def _address(self, named: Named, server: ScriptServer) -> tuple[str, str, str]:
         return named.kind.name, self._namespace(named, server), named.name
 
-    def _namespace(self, named: Named, server: Server) -> str:
+    def _placed(self, named: Named, server: ScriptServer) -> Named:
+        return named.in_namespace(self._namespace(named, server))
+
+    def _namespace(self, named: Named, server: ScriptServer) -> str:
         return self.selection.namespace_of(
             named, server.snapshot.context_namespace or DEFAULT_NAMESPACE
         )
 
-    def _find(self, named: Named, kind: Kind, server: Server) -> list[Object]:
+    def _find(self, named: Named, kind: Kind, server: ScriptServer) -> list[Object]:
         return self.selection.find(named, kind, server.snapshot, self._namespace(named, server))
 
-    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
         request.found.extend(self._find(named, kind, server))
 
 
@@ -146,19 +154,28 @@ class Runner:
         """Note a line that cannot be read."""
         raise NotImplementedError
 
-    def server(self) -> Server:
+    def server(self) -> ScriptServer:
         """Return the cluster as the commands so far have left it."""
         raise NotImplementedError
 
 
-class Answered(Command, kw_only=True):
-    """A command whose result the shell knows already. It changes nothing."""
+class Report(Command, kw_only=True):
+    """A command or a part of one whose result is known already. It changes nothing."""
 
-    refusals: Sequence[KschedxError] = ()
-    notes: Sequence[str] = ()
+    request: Request
 
-    def send(self, server: Server) -> Request:
-        return Request(refusals=list(self.refusals), notes=list(self.notes))
+    def send(self, server: ScriptServer) -> Request:
+        return replace(self.request, doubts=list(self.request.doubts))  # later steps add to these
+
+
+class SetNamespace(Command, kw_only=True):
+    """`config set-context --current --namespace`."""
+
+    namespace: str
+
+    def send(self, server: ScriptServer) -> Request:
+        server.namespace = self.namespace
+        return Request()
 
 
 class UnreadLine(Command, kw_only=True):
@@ -166,20 +183,29 @@ class UnreadLine(Command, kw_only=True):
 
     error: KschedxError
 
-    def send(self, server: Server) -> Request:
+    def send(self, server: ScriptServer) -> Request:
         return Request(unknown=[self.error.message])
 
 
 class Get(Command, kw_only=True):
-    """A command that only reads. `get` fails for an object that is known not to exist."""
+    """A command that only reads. `get` and `describe` fail for an object that does not exist."""
 
-    def send(self, server: Server) -> Request:
+    takes_prefixes: bool = False
+    """Whether a name may be only the beginning of one."""
+
+    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
+        start = kind.key(named.name, self._namespace(named, server))
+        keys = server.snapshot.all(kind.type) if self.takes_prefixes else ()
+        if not any(key.startswith(start) for key in keys):
+            super()._send(named, kind, server, request)
+
+    def send(self, server: ScriptServer) -> Request:
         kinds = (each.kind for each in self.selection.named)
         if all(isinstance(kind, Kind) and server.snapshot.read(kind.type) for kind in kinds):
             return Request(refusals=super().send(server).refusals)
         return Request()
 
-    def _if_none_matches(self, server: Server, request: Request) -> None:
+    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         return
 
 
@@ -188,7 +214,7 @@ class DryRun(Command, kw_only=True):
 
     command: Command
 
-    def send(self, server: Server) -> Request:
+    def send(self, server: ScriptServer) -> Request:
         return Request(refusals=self.command.send(server.copy()).refusals)
 
 
@@ -206,12 +232,12 @@ class EditObjects(ChangingCommand, kw_only=True):
     edit: Edit
     patch: object = None
 
-    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
         for item in self._find(named, kind, server):
             request.found.append(item)
             try:
                 document = self.edit(server.document(item), item, server)
-                write = server.update(item, document)
+                write = accepted(server.update(item, document))
                 if write.changes_spec and self.verb != "rollout restart":
                     server.edited.add(ObjectName.of(item))
                 request.writes.append(write)
@@ -221,7 +247,7 @@ class EditObjects(ChangingCommand, kw_only=True):
                 request.refusals.append(error)
 
     def _send_unread(
-        self, named: Named, treatment: Treatment, server: Server, request: Request
+        self, named: Named, treatment: Treatment, server: ScriptServer, request: Request
     ) -> None:
         super()._send_unread(named, treatment, server, request)
         if treatment is Treatment.REFERRED_TO and self.patch is not None:
@@ -233,86 +259,12 @@ class EditObjects(ChangingCommand, kw_only=True):
             request.rewritten[address] = contents_after_patch(self.patch, before)
 
 
-class WriteManifests(ChangingCommand, kw_only=True):
-    """`apply`, `create` or `replace`."""
-
-    mode: str = "apply"
-    """Which of the three it is."""
-    server_side: bool = False
-    force_conflicts: bool = False
-    cron_job: str = ""
-    """The CronJob whose template a new Job gets."""
-    is_strict: bool = True
-    """Whether an unknown field is an error, as it is without --validate=false."""
-
-    def _send_any(self, named: Named, server: Server, request: Request) -> None:
-        if self.mode == "apply" and not value_at(named.manifest, "metadata.name"):
-            raise RefusedError(f"{self.name} cannot use generateName", f"use {kubectl('create')}")
-        server.validate(named.manifest or {}, named.name, is_strict=self.is_strict)
-        super()._send_any(named, server, request)
-
-    def _send_unread(
-        self, named: Named, treatment: Treatment, server: Server, request: Request
-    ) -> None:
-        super()._send_unread(named, treatment, server, request)
-        if treatment is Treatment.REFERRED_TO:
-            address = self._address(named, server)
-            if self.mode == "create" and server.is_known_to_exist(*address):
-                raise RefusedError(f"{ObjectName(*address)} exists already")
-            before = server.snapshot.contents_of(*address)
-            replaces = self.mode != "apply"
-            request.rewritten[address] = contents_after_write(
-                named.manifest, before, replaces=replaces
-            )
-
-    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
-        namespace, manifest = self._namespace(named, server), dict(named.manifest or {})
-
-        old = server.snapshot.get(kind.type, kind.key(named.name, namespace))
-        if self.cron_job:
-            (source,) = self._find(Named(kind, self.cron_job), BY_TYPE[CronJob], server)
-            template = server.document(source)["spec"].get("jobTemplate", {})
-            labels = value_at(template, "metadata.labels")
-            labels = labels or value_at(template, "spec.template.metadata.labels") or {}
-            manifest |= {"metadata": {"labels": labels}, "spec": template.get("spec")}
-        if self.mode == "replace":
-            (old,) = self._find(named, kind, server)
-        if old is None or self.mode == "create":
-            if self.mode == "apply" and not self.server_side:
-                manifest = with_last_applied(manifest, manifest)
-            write = server.create(kind, manifest, named.name, namespace)
-            if QUEUE_LABEL in write.item.labels:
-                request.unknown.append(f"Kueue decides when {ObjectName.of(write.item)} starts")
-            request.writes.append(write)
-            return
-        write = server.update(old, self._merged(old, manifest, server, request), manifest)
-        request.writes.append(write)
-        if kind.type in APPLIED and not server.is_whole(old) and not write.starts_rollout:
-            unread = f"the input lacks fields of {ObjectName.of(old)} such as env"
-            request.doubts.append(f"{unread}, whose change would start a rollout")
-
-    def _merged(
-        self, old: Object, manifest: dict[str, object], server: Server, request: Request
-    ) -> dict[str, object]:
-        if self.mode == "replace":
-            return server.comparable(old, manifest)
-        if not self.server_side:
-            return server.applied(old, manifest)
-        document, conflicts = server.applied_on_server(old, manifest)
-        if conflicts and not self.force_conflicts:
-            field = f"spec.{conflicts[0]} of {ObjectName.of(old)}"
-            request.unknown.append(
-                f"it fails without --force-conflicts if another manager owns {field}"
-            )
-        return document
-
-
 class StoreObjects(ChangingCommand, kw_only=True):
     """The write with which an option corrects objects of the script afterwards."""
 
     items: Sequence[Object]
 
-    def send(self, server: Server) -> Request:
+    def send(self, server: ScriptServer) -> Request:
         return Request(writes=[Write(None, item) for item in self.items])
 
 
@@ -327,7 +279,7 @@ class DeleteObjects(ChangingCommand, kw_only=True):
     ignores_missing: bool = False
     timeout: Seconds = 0
 
-    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
         try:
             found = self._find(named, kind, server)
         except RefusedError:
@@ -337,12 +289,12 @@ class DeleteObjects(ChangingCommand, kw_only=True):
         request.found.extend(found)
         for item in found:
             try:
-                request.writes.append(server.delete(item, orphans=self.orphans))
+                request.writes.append(server.delete(Named.of(item), orphans=self.orphans))
             except RefusedError as error:
                 request.refusals.append(error)
 
     def _send_unread(
-        self, named: Named, treatment: Treatment, server: Server, request: Request
+        self, named: Named, treatment: Treatment, server: ScriptServer, request: Request
     ) -> None:
         kind, selection = named.kind, self.selection
         address = self._address(named, server)
@@ -368,7 +320,7 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 request.deleted_owners.append(DeletedOwner(full_name, *address[1:]))
             super()._send_unread(named, treatment, server, request)
 
-    def _if_none_matches(self, server: Server, request: Request) -> None:
+    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         request.notes.append(f"{self._no_match(server)}, so nothing is deleted")
         for kind in (each.kind for each in self.selection.named):
             if isinstance(kind, Kind) and not server.snapshot.read(kind.type):
@@ -380,7 +332,7 @@ class DrainNodes(ChangingCommand, kw_only=True):
 
     options: DrainOptions
 
-    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
         if kind.type is not Node:
             raise RefusedError(f"a {kind.kind} is no node")
         super()._send(named, kind, server, request)
@@ -390,11 +342,14 @@ class WaitFor(Command, kw_only=True):
     """`wait` or `rollout status`."""
 
     condition: str
-    """One of "rollout", "delete", "ready", "available" and "started"."""
+    """One of "rollout", "delete", "ready", "available", "started" and "mostly-rolled-out".
+
+    The last is Helm 3's, for which a Deployment may lack as many new pods as may be unavailable.
+    """
     timeout: Seconds | None = None
     """With 0 it looks once, and with None it waits for ever."""
 
-    def _send(self, named: Named, kind: Kind, server: Server, request: Request) -> None:
+    def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
         try:
             super()._send(named, kind, server, request)
         except RefusedError:
@@ -407,11 +362,11 @@ class WaitFor(Command, kw_only=True):
                 )
 
     def _send_unread(
-        self, named: Named, treatment: Treatment, server: Server, request: Request
+        self, named: Named, treatment: Treatment, server: ScriptServer, request: Request
     ) -> None:
         raise UndecidedError(f"a wait for a {named.kind.name} is not simulated")
 
-    def _if_none_matches(self, server: Server, request: Request) -> None:
+    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         if self.condition != "delete":
             super()._if_none_matches(server, request)
 

@@ -18,13 +18,6 @@ class NoObjectError(UnreadableError):
     """Error for a command that names no object, which kubectl refuses too."""
 
 
-class RefusedError(KschedxError):
-    """Error for a command that kubectl or the API server refuses in this cluster."""
-
-    def __init__(self, problem: str, hint: str | None = None, code: str = "refused-change") -> None:
-        super().__init__(code, problem, hint=hint)
-
-
 class UndecidedError(Exception):
     """Raised for a change whose result is not known. The message is a clause on why."""
 

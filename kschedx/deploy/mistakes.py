@@ -6,7 +6,7 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Container
 from kschedx.api.quantity import MEMORY, milli
 from kschedx.api.workloads.workload import PodOwner
-from kschedx.apiserver.server import Write
+from kschedx.apiserver.write import Write
 from kschedx.base.record import replace
 from kschedx.base.words import noun_and_names
 from kschedx.cluster.references import ObjectName
@@ -16,10 +16,10 @@ from kschedx.scenarios.summary import side_effect
 
 def mistakes_in(write: Write) -> Iterator[Risk]:
     """Yield the risks for which the server sends kubectl a warning."""
-    name = ObjectName.of(write.item)
-    workload = name if isinstance(write.item, PodOwner) else None
+    name = write.name
+    workload = name if isinstance(write.new, PodOwner) else None
     if write.ignored:
-        fields = noun_and_names("unknown field", write.ignored)
+        fields = noun_and_names("unknown field", [each.field for each in write.ignored])
         yield side_effect(f"the API server would ignore the {fields} of {name}", workload)
     for amount in sorted(_thousandths_of_bytes(write.new) - _thousandths_of_bytes(write.old)):
         risk = side_effect(f"{name} would get {amount} of memory", workload)

@@ -3,20 +3,22 @@
 Upstream: cli-runtime pkg/resource/builder.go (v0.35.4).
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Sequence
 from functools import cache
 from typing import Any, Final
 
 from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
 from kschedx.api.selectors import EVERYTHING, Selector, parse_selector_text
+from kschedx.api.served_kinds import served_kinds
+from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.named import Named, OtherKind, kind_in
 from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.deploy.errors import NoObjectError, RefusedError, UnreadableError
+from kschedx.deploy.errors import NoObjectError, UnreadableError
 from kschedx.deploy.kubectl.flags import Call, shown
-from kschedx.snapshot.admission.update_rules import SERVED, rows_of
 from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.kinds import ALL, Kind, find_kind, kind_of
+from kschedx.snapshot.kinds import ALL, Kind, find_kind
 from kschedx.snapshot.other_objects import is_custom
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -30,30 +32,6 @@ _SHORT_NAMES: Final = {
 _FIELDS: Final = ("metadata.name", "metadata.namespace", "spec.nodeName", "status.phase")
 _CATEGORIES: Final = {"all": "po rc svc ds deploy rs sts hpa cj jobs"}
 """The words that stand for several kinds, in the order in which kubectl goes through them."""
-
-
-class OtherKind(Record):
-    """A kind that no snapshot holds."""
-
-    name: str
-    """For a custom kind, this ends with its group."""
-    is_custom: bool
-
-    @property
-    def group(self) -> str:
-        """The API group of a built-in kind."""
-        versions = (version for version, kind, *_ in rows_of(SERVED) if kind == self.name)
-        return next(versions, "").rpartition("/")[0]
-
-
-class Named(Record):
-    """One object that a command names, or all of a kind that its selectors match."""
-
-    kind: Kind | OtherKind
-    name: str = ""
-    namespace: str = ""
-    """The namespace that its manifest states."""
-    manifest: Mapping[str, Any] | None = None
 
 
 class Selection(Record):
@@ -142,7 +120,7 @@ def _fields(text: str) -> Iterator[tuple[str, bool, str]]:
 def _built_in_kinds() -> dict[str, str]:
     """Return Kubernetes' own kinds by each word that kubectl takes for them."""
     words = dict(_SHORT_NAMES)
-    for _, kind, *_ in rows_of(SERVED):
+    for _, kind in served_kinds():
         words |= dict.fromkeys(spellings(kind), kind)
     return words
 
@@ -181,11 +159,7 @@ def named_in(value: Any) -> Iterator[Named]:
     texts = version, kind, name, namespace
     if not (version and kind and name and all(isinstance(each, str) for each in texts)):
         raise UnreadableError(f"a manifest needs {', '.join(paths)} as texts")
-    other = OtherKind(kind, is_custom=False)
-    if is_custom(version):
-        other = OtherKind(f"{kind}.{version.rpartition('/')[0]}", is_custom=True)
-    known = kind_of(version, kind) or other
-    yield Named(known, name, namespace, value)
+    yield Named(kind_in(version, kind), name, namespace, value)
 
 
 def _not_found(kind: Kind, name: str, namespace: str, snapshot: Snapshot) -> RefusedError:

@@ -13,7 +13,7 @@ from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.api.workloads.workload import Rollable, Workload
-from kschedx.apiserver.server import Server
+from kschedx.apiserver.errors import RefusedError
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds, format_duration
@@ -29,9 +29,9 @@ from kschedx.deploy.commands import (
     UnreadLine,
     WaitFor,
 )
-from kschedx.deploy.errors import RefusedError
 from kschedx.deploy.kubectl.reader import Script
 from kschedx.deploy.request import Request
+from kschedx.deploy.script_server import ScriptServer
 from kschedx.deploy.waits import awaited_state
 from kschedx.deploy.writes import Writer
 from kschedx.risks.risk import Risk, RiskCode
@@ -77,7 +77,7 @@ class CommandEnd(Record):
 
     @property
     def fails(self) -> bool:
-        return self.is_stuck or self.refusal is not None
+        return self.is_stuck or self.refusal is not None or bool(self.request.interruption)
 
     @property
     def changes(self) -> bool:
@@ -219,7 +219,7 @@ class _SimulatingRunner(Runner):
         self._step = step
         self._simulation = simulation
         self._world = simulation.world
-        self._server = Server(self._world.initial.snapshot, self._world.server)
+        self._server = ScriptServer(self._world.initial.snapshot, self._world.server)
         self._commands: list[Command] = []
         self._ends: list[CommandEnd] = []
 
@@ -239,9 +239,10 @@ class _SimulatingRunner(Runner):
             self.run(UnreadLine(line=line, verb="", error=error))
         self.has_stopped = True
 
-    def server(self) -> Server:
+    def server(self) -> ScriptServer:
         now = snapshot_of(self._world, self._world.store.pods.objects())
-        self._server.snapshot = replace(now, originals=self._server.snapshot.originals)
+        namespace = self._server.namespace or now.context_namespace
+        self._server.snapshot = replace(now, context_namespace=namespace)
         return self._server
 
     def finish(self) -> ScriptEnd:
@@ -260,7 +261,7 @@ class _SimulatingRunner(Runner):
             if end.drain:
                 end.request.unknown.extend(_unknown_budgets(ends))
             hangs = (end.is_stuck and not end.gives_up) or not self._world.settled
-            if hangs or (step.ends_with is not None and step.ends_with(end)):
+            if hangs or request.never_ends or (step.ends_with is not None and step.ends_with(end)):
                 return False
         return True
 
@@ -272,7 +273,7 @@ def _progress_deadline(item: Object, condition: str) -> Seconds:
     return value_at(as_document(item), "spec.progressDeadlineSeconds") or 0
 
 
-def _unknown_requirements(request: Request, server: Server) -> Iterator[str]:
+def _unknown_requirements(request: Request, server: ScriptServer) -> Iterator[str]:
     """Yield a clause for each newly required ConfigMap or Secret that may not exist."""
     snapshot = server.snapshot
     for write in request.writes:

@@ -1,6 +1,7 @@
 """What the commands of a script report themselves, apart from its rollouts and drains."""
 
 from collections.abc import Iterator
+from itertools import dropwhile
 
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.workload import Workload
@@ -25,13 +26,18 @@ def script_summary(run: SimulatedScript) -> Summary:
     risks, doubts = list(_unfinished(run)), list[Doubt]()
     for position, end in enumerate(run.ends):
         line, request = _line(end, run), end.request
-        own = [*_refusals(end), *_stop(run, position), *request.risks]
-        own += (risk for write in request.writes for risk in mistakes_in(write))
+        own = [
+            *_refusals(end),
+            *_stop(run, position),
+            *_interruption(run, position),
+            *request.risks,
+        ]
+        writes = *request.writes, *request.other_writes
+        own += (risk for write in writes for risk in mistakes_in(write))
         own += (risk for write in request.changes for risk in undoing(write, run.scenario.snapshot))
         risks += (replace(risk, line=line) for risk in own)
         doubts += (Doubt(text, line=line) for text in request.unknown)
-        unsure = (write for write in request.writes if write.doubt)
-        doubts += (Doubt(f"{ObjectName.of(w.item)}: {w.doubt}", line=line) for w in unsure)
+        doubts += (Doubt(f"{w.name}: {d.message}", line=line) for w in writes for d in w.doubts[:1])
         doubts += (Doubt(text, is_about_outcome=False, line=line) for text in request.doubts)
     rows = tuple(Row(Label.NOTE, text) for text in _notes(run))
     return Summary(
@@ -80,6 +86,19 @@ def _stop(run: SimulatedScript, position: int) -> Iterator[Risk]:
     yield Risk(RiskCode.STUCK, name, clause, why.reason, rows=why.rows)
 
 
+def _interruption(run: SimulatedScript, position: int) -> Iterator[Risk]:
+    """Yield a risk if a command that only reads keeps the script from its next change."""
+    end, reached = run.ends[position], {id(each.whole) for each in run.ends}
+    if not end.request.interruption:
+        return
+    later = dropwhile(lambda command: command is not end.whole, run.commands)
+    changes = (command for command in later if command.may_change)
+    if (change := next(changes, None)) is not None and id(change) not in reached:
+        code = RiskCode.STUCK if end.request.never_ends else RiskCode.REFUSED
+        clause = f"{end.command.name} would stop the script before line {change.line}"
+        yield Risk(code, None, clause, end.request.interruption)
+
+
 def _unfinished(run: SimulatedScript) -> Iterator[Risk]:
     """Yield the Jobs and single pods that do not start. They have no rollout."""
     for owner in run.unfinished:
@@ -101,7 +120,8 @@ def _notes(run: SimulatedScript) -> Iterator[str]:
 
 def _flow(run: SimulatedScript) -> Iterator[str]:
     """Yield what bash does after a command has failed."""
-    if any(end.fails and end.whole is not run.ends[-1].whole for end in run.ends):
+    failed = (end for end in run.ends if end.fails and not end.request.interruption)
+    if any(end.whole is not run.ends[-1].whole for end in failed):
         yield "The script goes on after a command has failed."
     if left := len(run.commands) - len({id(end.whole) for end in run.ends}):
         yield f"{format_count(left, 'command')} {agree(left, 'is', 'are')} not reached."

@@ -3,7 +3,7 @@
 from enum import Enum, auto
 from typing import Final
 
-from kschedx.deploy.selection import OtherKind
+from kschedx.apiserver.named import OtherKind
 from kschedx.snapshot.kinds import WORKLOADS, Kind
 
 

@@ -6,7 +6,7 @@ from kschedx.api.json_patch import as_document, operations
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, Workload
-from kschedx.apiserver.server import Write
+from kschedx.apiserver.write import Write
 from kschedx.cluster.managed_by import managed_by
 from kschedx.cluster.operators import operator_of
 from kschedx.cluster.references import ObjectName

@@ -37,7 +37,10 @@ def awaited_state(
             return lambda world: bool((live := _same_pod(world, item)) and live.ready)
         case Node(), "ready":
             return lambda _: item.readiness in ("", "True")
-        case Rollable(), "rollout":
+        case Rollable(), "mostly-rolled-out" if limits := item.replica_limits:
+            enough = item.replicas - limits.max_unavailable
+            return lambda _: sum(p.ready for p in rollout_in(simulation, plane, item).new) >= enough
+        case Rollable(), "rollout" | "mostly-rolled-out":
             return lambda _: _is_rolled_out(rollout_in(simulation, plane, item))
         case Workload(), "available" if limits := item.replica_limits:
             least = item.replicas - limits.max_unavailable

@@ -12,9 +12,11 @@ from kschedx.api.policy import LimitRange, PodDisruptionBudget, ResourceQuota
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.api.selectors import may_match
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim, PersistentVolumeStatus
+from kschedx.api.workloads.deployment import Deployment
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import PodOwner, Scalable, Workload
-from kschedx.apiserver.server import Write, lacking_pods
+from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.write import Write
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import noun_and_names
 from kschedx.cluster.budgets import BudgetIndex
@@ -22,11 +24,12 @@ from kschedx.cluster.node_kinds import is_control_plane
 from kschedx.cluster.ownership import Owner, users_of_template
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.webhooks import selects
-from kschedx.deploy.errors import RefusedError
+from kschedx.cluster.workload import has_failure_on_record
 from kschedx.deploy.request import DeletedOwner, Request
 from kschedx.risks.risk import Risk, RiskCode
 from kschedx.simulate.change import Apply, DeleteWorkload, MarkNew, PutNode, RemoveNode
 from kschedx.simulate.controllers.kinds import controller_of
+from kschedx.simulate.controllers.statefulset_claims import follow_deletion_policy
 from kschedx.simulate.effect import BARE_POD
 from kschedx.simulate.events import RESYNC, Disruption
 from kschedx.simulate.kubelet import retry_starts
@@ -35,8 +38,9 @@ from kschedx.simulate.simulation import Simulation
 from kschedx.simulate.stopped_actors import stop_without_majority
 from kschedx.simulate.world import World
 from kschedx.snapshot.admission.requirements import CONFIG_KINDS
+from kschedx.snapshot.events import short_workloads
 from kschedx.snapshot.kinds import BY_TYPE
-from kschedx.snapshot.snapshot import Contents, key_of
+from kschedx.snapshot.snapshot import Contents, Snapshot, key_of
 
 _DRAINS_FIRST: Final = "karpenter.sh/termination"
 _KNOWN_FINALIZERS: Final = (_DRAINS_FIRST, "kubernetes.io/pvc-protection", "foregroundDeletion")
@@ -89,10 +93,10 @@ class Writer(Record):
         elif write.new is None:
             self._delete_other(item)
         else:
-            self._put_other(item, is_new=write.old is None)
+            self._put_other(item, write)
         if write.new is None and not (write.orphans or isinstance(item, Pod)):
             self._after_deletion(item)
-        if isinstance(item, Service):
+        if isinstance(item, Service) and write.changes_spec:
             self._note_traffic(item, write)
 
     def write_unread(self) -> None:
@@ -178,6 +182,8 @@ class Writer(Record):
             self.leaving.extend(self._world.store.pods_of_workload(owner))
             DeleteWorkload(owner).perform(self.simulation)
             return
+        if isinstance(write.old, Workload) and write.old.claim_retention != item.claim_retention:
+            follow_deletion_policy(self._world, item)
         was_resized = isinstance(write.old, Workload) and write.old.replicas != item.replicas
         if write.old is None or (item.runs_to_completion and was_resized):
             MarkNew((owner,)).perform(self.simulation)
@@ -238,11 +244,11 @@ class Writer(Record):
             world.queue.remove(live.key)
             world.enqueue(live)
 
-    def _put_other(self, item: Object, *, is_new: bool) -> None:
+    def _put_other(self, item: Object, write: Write) -> None:
         if isinstance(item, PodDisruptionBudget):
             self.simulation.disruption.rewrite(item.namespace, [item])
             return
-        if isinstance(item, PersistentVolume) and is_new:
+        if isinstance(item, PersistentVolume) and write.old is None:
             item = replace(item, status=PersistentVolumeStatus(phase="Available"))
         self._world.set_objects([item])
         self._follow(item)
@@ -252,7 +258,7 @@ class Writer(Record):
             self.request.unknown.append(
                 f"whether {ObjectName.of(claim)} binds to it is not simulated"
             )
-        if isinstance(item, PodOwner) and item.runs_on_schedule:
+        if isinstance(item, PodOwner) and item.runs_on_schedule and write.changes_spec:
             hint = "add kubectl create job JOB --from=cronjob/NAME"
             self.request.unknown.append(
                 f"the next Job of {ObjectName.of(item)} is not simulated: {hint}"
@@ -310,13 +316,19 @@ class Writer(Record):
         for namespace in sorted({owner.namespace for owner in world.blocked.reasons}):
             for owner, at in world.blocked.plan_retries(namespace, world.now, world.choose):
                 world.event_queue.add(at, RESYNC, owner)
-        for short in lacking_pods(world.initial.snapshot):
+        for short in _lacking_pods(world.initial.snapshot):
             if (owner := Owner.of(short)) in world.store.workloads and _may_refuse(item, short):
                 world.watched.add(world.store.top_owner(owner))
                 world.dirty[owner] = None
         for key in [] if isinstance(item, _OF_ADMISSION) else sorted(world.cache.waiting):
             world.queue.remove(key)
             world.enqueue(world.store.pods[key])
+
+
+def _lacking_pods(snapshot: Snapshot) -> list[Workload]:
+    """Return the workloads whose controllers have not created all their pods."""
+    parents = snapshot.all(Deployment).values()
+    return [*short_workloads(snapshot), *(d for d in parents if has_failure_on_record(snapshot, d))]
 
 
 def _may_refuse(item: Object, workload: Workload) -> bool:

@@ -140,7 +140,11 @@ UNKNOWN: Final = DeployTool(
     replace=ARGO_CD.replace,
     force=ARGO_CD.force,
 )
-"""Fallback for kubectl or an undetected tool. It honours the annotations of all known tools."""
+"""Fallback for an undetected tool, such as kubectl. It honours the annotations of all others."""
+KUBECTL: Final = DeployTool(
+    "kubectl", "kubectl", manager="kubectl", stops_at_conflicts="kubectl apply --server-side"
+)
+"""kubectl in a script. No object shows that it is used."""
 
 
 def deploy_tool_of(item: Object, managers: Collection[str]) -> DeployTool:

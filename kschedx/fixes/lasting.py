@@ -153,8 +153,8 @@ def with_deletion(places: list[Lasting], edits: Sequence[Edit], words: Wording) 
 def _is_refused(step: Step, item: Object, words: Wording) -> bool:
     if QUEUE_LABEL not in item.metadata.labels:
         return False
+    from kschedx.cluster.kueue_webhook import refused_by_kueue
     from kschedx.ecosystem.kueue_integrations import integration_of
-    from kschedx.snapshot.admission.validation import refused_by_kueue
 
     after = apply_patch(item, step.patch) if integration_of(item.kind_name).keeps_pods else item
     return any(refused_by_kueue(item, after, words.cluster.snapshot))

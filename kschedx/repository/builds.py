@@ -11,6 +11,7 @@ from posixpath import normpath
 from typing import Any, Final, NamedTuple
 
 from kschedx.api.release import DEFAULT
+from kschedx.api.served_kinds import served_kinds
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, field, replace
@@ -21,7 +22,6 @@ from kschedx.repository.masking import safe_message, secrets_in
 from kschedx.repository.problems import NotRenderedError, RenderError
 from kschedx.repository.programs import ProgramError
 from kschedx.repository.tree import File
-from kschedx.snapshot.admission.update_rules import served_kinds
 from kschedx.snapshot.files.sources import in_utf_8
 from kschedx.snapshot.files.unrendered import declares_builds
 from kschedx.snapshot.files.yaml_values import YamlDocument, documents

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final, Self
 
 from kschedx.api.release import Release
+from kschedx.api.served_kinds import served_kinds
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import cached_property, replace
 from kschedx.ecosystem.custom_resources import text_at
@@ -30,7 +31,6 @@ from kschedx.repository.programs import (
     temporary_copy,
 )
 from kschedx.repository.tree import File
-from kschedx.snapshot.admission.update_rules import served_kinds
 from kschedx.snapshot.files.unrendered import CHART
 from kschedx.snapshot.snapshot import Source
 

@@ -211,6 +211,7 @@ def _deployer(build: Build, item: Item) -> Deployer:
     return Deployer(
         re.sub(r", source \d+$", "", str(build.name)),
         has_waves={FLUX.mark, FLUX_RELEASE.mark}.isdisjoint(build.labels),
+        is_server_side=FLUX.mark in build.labels,
         creates_namespace=build.creates_namespace,
         kept_fields=tuple(field.path for field in build.kept_fields if field.is_of(item)),
     )

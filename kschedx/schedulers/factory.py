@@ -124,7 +124,8 @@ def release_of(request: SchedulerChoice, stated: str | None) -> Release:
     snapshot. Without either, the default is used. Raises KschedxError for an unknown version or
     feature gate.
     """
-    return parse_release(request.version or stated or f"1.{DEFAULT}", request.gates)
+    version = request.version or stated
+    return replace(parse_release(version or f"1.{DEFAULT}", request.gates), is_assumed=not version)
 
 
 def make_schedulers(

@@ -224,7 +224,13 @@ ALL: Final[tuple[Kind, ...]] = (
     Kind(AdvancedStatefulSet, _KRUISE, "statefulsets", ("asts",), version="v1beta1", custom=True),
     Kind(LeaderWorkerSet, ("leaderworkerset.x-k8s.io",), "leaderworkersets", ("lws",), custom=True),
     Kind(Event, (*_CORE, "events.k8s.io"), "events", ("ev",)),
-    Kind(HorizontalPodAutoscaler, ("autoscaling",), "horizontalpodautoscalers", ("hpa",)),
+    Kind(
+        HorizontalPodAutoscaler,
+        ("autoscaling",),
+        "horizontalpodautoscalers",
+        ("hpa",),
+        version="v2",
+    ),
     Kind(CronJob, ("batch",), "cronjobs", ("cj",)),
     Kind(Lease, ("coordination.k8s.io",), "leases"),
     Kind(ServiceAccount, _CORE, "serviceaccounts", ("sa",)),
@@ -290,9 +296,23 @@ WITH_ORIGINAL: Final[tuple[type[Object], ...]] = (*APPLIED, CronJob, ReplicaSet,
 """Those kinds, CronJobs, and the revisions, whose templates show what a rollout changes."""
 MERGED: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
 """The other kinds that are kept with all their fields, because these show who applied which."""
-READ_TWICE: Final = frozenset(
-    (*WITH_ORIGINAL, *MERGED, Node, LimitRange, *(kind.type for kind in OPERATED))
+KEPT_WHOLE: Final[tuple[type[Object], ...]] = (
+    *WITH_ORIGINAL,
+    *MERGED,
+    HorizontalPodAutoscaler,
+    LimitRange,
+    MutatingWebhookConfiguration,
+    Namespace,
+    PodDisruptionBudget,
+    PriorityClass,
+    ResourceQuota,
+    RuntimeClass,
+    StorageClass,
+    ValidatingWebhookConfiguration,
+    VerticalPodAutoscaler,
 )
+"""All kinds that are kept with all their fields. A manifest can be compared with such an object."""
+READ_TWICE: Final = frozenset((*KEPT_WHOLE, Node, *(kind.type for kind in OPERATED)))
 """The kinds whose JSON is read again for fields that their types lack."""
 BY_NAME: Final = {kind.name: kind for kind in ALL}
 BY_TYPE: Final = LazyDict[_Type, Kind](lambda kind: BY_NAME[kind.kind_name])

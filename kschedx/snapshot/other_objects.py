@@ -39,6 +39,11 @@ def is_custom(api_version: str) -> bool:
     return "." in group and (group.startswith("gateway.") or not group.endswith(".k8s.io"))
 
 
+def name_of_kind(api_version: str, kind: str) -> str:
+    """Return the name of a kind that has no type. That of a custom one ends with its group."""
+    return f"{kind}.{api_version.rpartition('/')[0]}" if is_custom(api_version) else kind
+
+
 def reduced(
     api_version: str, kind: str, value: Any, names: Sequence[str] = ()
 ) -> OtherObject | None:

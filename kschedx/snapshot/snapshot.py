@@ -213,9 +213,14 @@ class Snapshot(Record):
     """Those of the notes that cannot change an answer. Only --verbose prints them."""
     sources: Mapping[tuple[type[Object], str], Source] = field(default_factory=dict)
     originals: Mapping[tuple[type[Object], str], Original] = field(default_factory=dict)
-    """Workloads with all their fields, for comparing them with manifests.
+    """The objects of `kinds.KEPT_WHOLE` with all their fields, for comparing them with manifests.
 
     They are never saved, because they may contain secrets.
+    """
+    unread_objects: Mapping[tuple[str, str, str], Original] = field(default_factory=dict)
+    """The objects of other kinds in a dump, by kind, namespace and name. They are never saved.
+
+    The name of a custom kind ends with its group.
     """
     unknown: Mapping[tuple[type[Object], str], frozenset[str]] = field(default_factory=dict)
     """The fields that the input leaves out, by object: `unknown_fields.py`."""
@@ -260,6 +265,15 @@ class Snapshot(Record):
     def original(self, item: Object) -> dict[str, Any] | None:
         """Return the object with all its fields as plain values, if they are known."""
         return decoded(self.originals.get((type(item), key_of(item))))
+
+    def unread_object(self, kind: str, namespace: str, name: str) -> dict[str, Any] | None:
+        """Return an object of a kind that has no type, if the input shows it."""
+        without_namespace = self.unread_objects.get((kind, "", name))  # as a custom kind may be
+        return decoded(self.unread_objects.get((kind, namespace, name), without_namespace))
+
+    def has_all_fields(self, item: Object) -> bool:
+        """Return whether `original` has the object, and so more than scheduling reads."""
+        return (type(item), key_of(item)) in self.originals
 
     def read(self, kind: type[Object], namespace: str | None = None) -> bool:
         """Return whether this kind was read, in this namespace if one is given.

@@ -68,6 +68,8 @@ def workload(kind: str, name: str, replicas: int | None, cpu: str, **more: Any) 
     workload_spec = more.pop("workload_spec", {})
     metadata = {"name": name, "namespace": "prod", **more.pop("metadata", {})}
     labels = {"app": name}
+    if kind == "Job":
+        more.setdefault("restartPolicy", "Never")
     template = {"metadata": {"labels": labels}, "spec": pod_spec(cpu, **more)}
     spec: dict[str, Any] = {
         "selector": {"matchLabels": labels},

@@ -6,9 +6,8 @@ from pathlib import Path
 import pytest
 
 from kschedx.cli.main import run
-from kschedx.snapshot.admission.merge import fields_of
 from tests.check.sets import budget, document, existing_set, node, workload
-from tests.check.upgrades.objects import HELM, value
+from tests.check.upgrades.objects import HELM, spec_fields, value
 
 WEB = workload("Deployment", "web", 1, "1")
 SIZE = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "${SIZE:=5Gi}"}}}
@@ -183,7 +182,7 @@ def deployed(name: str, *writes: tuple[str, str, dict]) -> str:
             "manager": manager,
             "operation": operation,
             "time": f"2026-01-01T00:00:0{second}Z",
-            "fieldsV1": {"f:spec": fields_of(spec)},
+            "fieldsV1": spec_fields(spec),
         }
         for second, (manager, operation, spec) in enumerate(writes)
     ]

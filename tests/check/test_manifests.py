@@ -151,7 +151,7 @@ def test_the_size_that_an_autoscaler_wants_is_checked() -> None:
     scaler = (
         "---\napiVersion: autoscaling/v2\nkind: HorizontalPodAutoscaler\n"
         "metadata: {name: x, namespace: prod}\nspec: {minReplicas: 3, maxReplicas: 9, "
-        "scaleTargetRef: {kind: Deployment, name: x}}\n"
+        "scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: x}}\n"
     )
     (finding,) = report(
         snapshot, manifests(workload("Deployment", "x", None, "1"), scaler)

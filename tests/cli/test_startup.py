@@ -113,7 +113,6 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
         "kschedx.simulate.controllers.kruise",
         "kschedx.simulate.controllers.leaderworkerset",
         "kschedx.simulate.sessions",
-        "kschedx.snapshot.admission.apply",
     )
 
     assert "kschedx.explain.diagnoses.table" in loaded

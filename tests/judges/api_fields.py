@@ -2,7 +2,8 @@
 
 python -m tests.judges.api_fields 1.30.14 1.34.12 1.37.3 1.38.0-rc.0
 
-It needs Go, to download these releases. The table has every field that any of them knows.
+It needs Go, to download these releases. The table has every field that any of them knows, with its
+type and the way in which it is merged.
 """
 
 import json
@@ -12,8 +13,9 @@ import tempfile
 import zipfile
 from pathlib import Path
 
-TABLE = Path(__file__).parents[2] / "kschedx/snapshot/admission/api_fields.tsv"
+TABLE = Path(__file__).parents[2] / "kschedx/api/api_fields.tsv"
 SCALARS = {"Quantity": "quantity", "IntOrString": "integer-or-string"}
+FORMATS = ("byte", "int32", "int64")
 
 
 def definitions_of(version):
@@ -30,10 +32,14 @@ def type_of(schema, definitions, table):
         return "[]" + type_of(schema["items"], definitions, table)
     if "additionalProperties" in schema:
         return "{}" + type_of(schema["additionalProperties"], definitions, table)
+    if schema.get("format") in FORMATS:
+        return schema["format"]
     if "$ref" not in schema:
         return schema.get("type", "object").replace("object", "any")
     full_name = schema["$ref"].rpartition("/")[2]
     defined = definitions[full_name]
+    if full_name.endswith(".JSONSchemaProps"):  # comparing a large definition would take seconds
+        return "any"
     if "properties" not in defined:
         return SCALARS.get(full_name.rpartition(".")[2]) or type_of(defined, definitions, table)
     name = ".".join(full_name.split(".")[-3:]).removeprefix("core.v1.")
@@ -42,8 +48,23 @@ def type_of(schema, definitions, table):
     if name not in table:
         table[name] = {}
         for key, part in defined["properties"].items():
-            table[name][key] = "any" if key == "status" else type_of(part, definitions, table)
+            is_status = key == "status" and part.get("type") != "string"
+            its_type = "any" if is_status else type_of(part, definitions, table)
+            table[name][key] = ";".join((its_type, *ways_to_merge(part, definitions)))
     return name
+
+
+def ways_to_merge(schema, definitions):
+    """Yield the options of a field, as `Schema` reads them."""
+    strategies = schema.get("x-kubernetes-patch-strategy", "").split(",")
+    first = schema.get("x-kubernetes-patch-merge-key")
+    keys = dict.fromkeys(filter(None, (first, *schema.get("x-kubernetes-list-map-keys", ()))))
+    if keys:
+        yield f"keys={','.join(keys)}"
+    yield from filter(None, strategies)
+    defined = definitions.get(schema.get("$ref", "").rpartition("/")[2], {})
+    if "atomic" in (each.get("x-kubernetes-map-type") for each in (schema, defined)):
+        yield "atomic"
 
 
 def main(versions):

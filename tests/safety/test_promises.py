@@ -6,7 +6,7 @@ import json
 import pytest
 
 from kschedx.api.workloads.deployment import Deployment
-from kschedx.snapshot.admission.patches import json_patched
+from kschedx.apiserver.patches import json_patched
 from tests.questions import read_once
 from tests.safety.promises import promised_risk, with_option
 from tests.safety.recordings import RECORDED, TIMING, cluster_of, report_of, risks_of, tried

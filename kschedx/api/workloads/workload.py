@@ -32,6 +32,8 @@ ROLLOUT_HASH_LABEL: Final = "rollouts-pod-template-hash"
 """The label that names the ReplicaSet of an Argo Rollout's pod."""
 RESTART_ANNOTATION: Final = "kschedx.io/touched"
 """The pod template annotation that is set to start a rollout. It has no effect on scheduling."""
+INVALID_POD: Final = "kschedx.io/invalid-pod"
+"""Annotation of a pod template that says why the API server refuses its pods."""
 CHANGED_FIELDS: Final = "kschedx.io/changed-fields"
 """Annotation that lists the changed fields of a pod template.
 

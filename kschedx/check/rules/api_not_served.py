@@ -3,12 +3,10 @@
 from collections.abc import Iterator
 from typing import Final
 
+from kschedx.api.served_kinds import is_stable
 from kschedx.check import suspects
-from kschedx.check.api_versions import WrongKind, wrong_kinds
 from kschedx.check.findings import Finding, Severity, manual_fixes
-from kschedx.check.fixed_fields import name_of
 from kschedx.check.rules.rule import CheckContext, CheckRule
-from kschedx.cluster.references import ObjectName
 from kschedx.fixes.diffs import field_diff
 from kschedx.risks.risk import RiskCode
 from kschedx.rows.row import Label, Row
@@ -27,44 +25,26 @@ class ApiNotServed(CheckRule):
     description = "an [API version](reference/manifests.md#api-versions) or kind that is not served"
 
     def find(self, context: CheckContext) -> Iterator[Finding]:
-        for wrong in wrong_kinds(context.applied.delivery):
-            yield self._wrong_kind(wrong, name_of(wrong.manifest, context.applied.delivery))
-        for removed in (version for version in context.removed_versions if version.is_certain):
-            name = f"{removed.name.kind} {removed.name.name}"
-            diff = field_diff(name, "apiVersion", removed.version, removed.successor)
+        for name, refused in context.unserved(certain=True):
+            assert refused.remedy is not None
+            manifest = context.applied.delivery.manifests.documents[name.parts]
+            ((field, new),) = refused.remedy.values
+            old, is_removed = manifest.value[field], not is_stable(manifest.api_version)
             yield Finding(
                 self.code,
-                removed.name,
-                f"the API server would refuse {removed.name}",
-                removed.why,
+                name,
+                f"the API server would refuse {name}",
+                refused.why,
                 fixes=manual_fixes(
-                    f"Use {removed.successor}" if removed.successor else "Leave the object out",
-                    "the API server accepts the manifests",
-                    Row(Label.NOTE, _CHARTS),
-                    diff=diff if removed.successor else None,
+                    refused.remedy.action,
+                    "the API server accepts the manifests"
+                    if is_removed
+                    else "the object is checked",
+                    *([Row(Label.NOTE, _CHARTS)] if is_removed else []),
+                    diff=field_diff(f"{manifest.kind} {name.name}", field, old, new)
+                    if old and new
+                    else None,
                 ),
-                suspects=suspects.at("apiVersion"),
-                cause=(removed.why,),
+                suspects=suspects.at(field),
+                cause=(refused.why,),
             )
-
-    def _wrong_kind(self, wrong: WrongKind, name: ObjectName) -> Finding:
-        version, kind = wrong.manifest.api_version, wrong.manifest.kind
-        field, old, new = (
-            ("apiVersion", version, wrong.version)
-            if kind == wrong.kind
-            else ("kind", kind, wrong.kind)
-        )
-        why = f"{version} has no kind {kind}" if version else "it has no apiVersion"
-        return Finding(
-            self.code,
-            name,
-            f"the API server would refuse {name}",
-            why,
-            fixes=manual_fixes(
-                f"Use {wrong.kind} of {wrong.version}",
-                "the object is checked",
-                diff=field_diff(f"{kind} {name.name}", field, old, new) if old else None,
-            ),
-            suspects=suspects.at(field),
-            cause=(why,),
-        )

@@ -10,7 +10,6 @@ from kschedx.base.record import replace
 from kschedx.base.words import agree, join_names
 from kschedx.check import suspects
 from kschedx.check.additions import under_new_policies
-from kschedx.check.api_versions import wrong_kinds
 from kschedx.check.applied import Applied
 from kschedx.check.delivery import MUST_BE_RENDERED, UncheckedInput
 from kschedx.check.findings import Finding, Severity, manual_fixes
@@ -70,10 +69,10 @@ class NotChecked(CheckRule):
             headline, fields = f"the API server may refuse {name}", suspects.of_invalid(refused)
             finding = self._shared_finding(name, refused.message, refused.field)
             yield replace(finding, headline=headline, suspects=fields)
-        for removed in (version for version in context.removed_versions if not version.is_certain):
+        for name, refused in context.unserved(certain=False):
             yield replace(
-                self._shared_finding(removed.name, removed.why, "apiVersion"),
-                headline=f"the API server may refuse {removed.name}",
+                self._shared_finding(name, refused.why, "apiVersion"),
+                headline=f"the API server may refuse {name}",
                 fixes=manual_fixes(
                     "Name the cluster's release with --k8s-version", "the API version is checked"
                 ),
@@ -82,7 +81,8 @@ class NotChecked(CheckRule):
         yield from self._volcano_jobs(context.volcano_jobs)
         if context.kueue is not None:
             yield from context.kueue.not_checked(self.code)
-        misspelt = {wrong.manifest.source for wrong in wrong_kinds(context.applied.delivery)}
+        documents = context.applied.delivery.manifests.documents
+        misspelt = {documents[name.parts].source for name, _ in context.unserved(certain=True)}
         for finding in filter(is_open, self._input(context.unchecked_input)):
             if finding.place not in misspelt:
                 yield finding

@@ -17,7 +17,6 @@ from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import ARGO_CD
 from kschedx.fixes.fix import Fix, for_manifests
 from kschedx.rows.refusals import class_rows, refusal_reason, refusal_rows
-from kschedx.snapshot.admission.validation import immutable_in_workload
 from kschedx.snapshot.snapshot import key_of
 
 
@@ -116,10 +115,9 @@ class PodsNotCreated(CheckRule):
             earlier = delivery.earlier_run(hook)
             if earlier is None:
                 continue
-            update = delivery.applier.update(earlier, hook.item)
-            if not (applies and earlier.run_counts.succeeded) or any(
-                immutable_in_workload(earlier, update, delivery.applier.server)
-            ):
+            write = delivery.sync.write_of(hook.item)
+            is_changed = write and any(each.needs_recreation for each in write.refusals)
+            if is_changed or not (applies and earlier.run_counts.succeeded):
                 name = ObjectName.of(earlier)
                 why = "it still exists from an earlier run, and its delete policy keeps it"
                 finding = Finding(self.code, name, f"{name} would not be created", why)

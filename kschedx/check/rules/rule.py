@@ -8,13 +8,15 @@ from enum import IntEnum, auto
 from typing import TYPE_CHECKING, ClassVar
 
 from kschedx.api.optional import LOCAL_QUEUE, QUEUE_LABEL
+from kschedx.api.served_kinds import served_kinds
+from kschedx.api.validation import InvalidField
 from kschedx.base.record import Record, cached_property
-from kschedx.check.api_versions import RemovedVersion, removed_versions
 from kschedx.check.applied import Applied
 from kschedx.check.delivery import UncheckedInput
 from kschedx.check.findings import Finding, Severity
 from kschedx.check.new_pods import NewPods
 from kschedx.check.next_rollout import NextRolloutProblem, next_rollout_problems
+from kschedx.check.refusals import unserved
 from kschedx.check.rollouts import RolloutProblem, Simulate, rollout_problems
 from kschedx.cluster.references import ObjectName
 from kschedx.risks.risk import RiskCode
@@ -111,9 +113,16 @@ class CheckContext(Record, dict=True):
         stuck = {f.object for findings in self._stopping_findings.values() for f in findings}
         return list(next_rollout_problems(self.applied, self.simulate, stuck))
 
-    @cached_property
-    def removed_versions(self) -> Sequence[RemovedVersion]:
-        return list(removed_versions(self.applied.delivery, version_assumed=self.version_assumed))
+    def unserved(self, *, certain: bool) -> Iterator[tuple[ObjectName, InvalidField]]:
+        """Yield the manifests that are not served, or else those for which the release decides."""
+        delivery = self.applied.delivery
+        for name, refused in unserved(delivery):
+            manifest = delivery.manifests.documents[name.parts]
+            is_open = (
+                self.version_assumed and (manifest.api_version, manifest.kind) in served_kinds()
+            )
+            if is_open != certain:
+                yield name, refused
 
     @cached_property
     def volcano_jobs(self) -> Sequence[JobOutcome]:

@@ -15,6 +15,7 @@ from kschedx.check.rules.claim_deleted import ClaimDeleted
 from kschedx.check.rules.claim_unusable import ClaimUnusable
 from kschedx.check.rules.field_conflict import FieldConflict
 from kschedx.check.rules.immutable_field import ImmutableField
+from kschedx.check.rules.invalid_manifest import InvalidManifest
 from kschedx.check.rules.never_admitted import NeverAdmitted
 from kschedx.check.rules.never_starts import NeverStarts
 from kschedx.check.rules.not_checked import NotChecked
@@ -39,6 +40,7 @@ RULES: Final[tuple[CheckRule, ...]] = (
     PodsNotCreated(),
     NeverStarts(),
     NeverAdmitted(),
+    InvalidManifest(),
     ImmutableField(),
     ApiNotServed(),
     FieldConflict(),

@@ -28,7 +28,7 @@ class ResourceField(Record):
             f"[{segment.value}]"
             if isinstance(segment, Where)
             else f"[{segment}]"
-            if segment.isdecimal()
+            if str(segment).isdecimal()
             else f".{segment}"
             for segment in self.path
         )
@@ -46,7 +46,7 @@ class ResourceField(Record):
                 items, key = value if isinstance(value, list) else (), step.path[0]
                 value = next((v for v in items if value_at(v, key) in (step.value, "", None)), None)
             else:
-                value = value_at(value, step.replace(".", r"\."))
+                value = value_at(value, str(step).replace(".", r"\."))
         return value
 
 

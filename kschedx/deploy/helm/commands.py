@@ -2,12 +2,12 @@
 
 Upstream: Helm pkg/action install.go, upgrade.go, rollback.go, uninstall.go and hooks.go (v4.2.0).
 
-Differences: a hook succeeds as soon as its pods have started. A wait is for complete rollouts.
+Differences: a hook succeeds as soon as its pods have started.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Generator, Iterator
+from collections.abc import Callable, Collection, Generator, Iterator, Sequence
 from typing import Any, Final
 
 from kschedx.api.core import Namespace
@@ -16,52 +16,53 @@ from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.job import Job
 from kschedx.api.workloads.workload import Rollable
-from kschedx.apiserver.server import Server
-from kschedx.base.errors import KschedxError
+from kschedx.apiserver.apply import Method
+from kschedx.apiserver.documents import metadata_of
+from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.named import Named
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import few_names
-from kschedx.check.delivery import (
-    UNSEEN_IN_RELEASES,
-    ManifestChange,
-    objects_of_release,
-    plan_delivery,
-)
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.commands import (
     ChangingCommand,
     Command,
     DeleteObjects,
     Progress,
+    Report,
     WaitFor,
-    WriteManifests,
 )
-from kschedx.deploy.errors import RefusedError, UndecidedError, UnreadableError, in_line
-from kschedx.deploy.helm.applying import ApplyRelease
+from kschedx.deploy.errors import UndecidedError, UnreadableError, in_line
 from kschedx.deploy.helm.flags import ONLY_IN_HELM_4
 from kschedx.deploy.helm.preflight import UnknownKindError, require_creatable
+from kschedx.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
 from kschedx.deploy.helm.rendering import Renderer
 from kschedx.deploy.helm.revisions import (
     DEPLOYED,
     FAILED,
-    HELM_HOOKS,
     UNINSTALLED,
     Content,
     History,
     ReleaseName,
     Revision,
-    metadata_of,
+    annotation_words,
     stored_object,
 )
 from kschedx.deploy.kubectl.flags import Call
+from kschedx.deploy.manifests import WriteManifests
 from kschedx.deploy.request import Request
-from kschedx.deploy.selection import Named, Selection, named_in
-from kschedx.ecosystem.deploy_tools import HELM, has_option
+from kschedx.deploy.script_server import ScriptServer
+from kschedx.deploy.selection import Selection, named_in
+from kschedx.deploy.treatment import Treatment, treatment_of
+from kschedx.ecosystem.deploy_tools import HELM, HELM_HOOK, has_option
 from kschedx.repository.problems import NotRenderedError, OutOfReachError
-from kschedx.snapshot.admission.field_owners import field_owners
-from kschedx.snapshot.kinds import BY_TYPE, Kind
+from kschedx.snapshot.admission.field_owners import deployer_of, fields_by_manager
+from kschedx.snapshot.kinds import BY_TYPE
 
 Parts = Generator[Command, None, bool]
 """Some parts of a command. The result is whether they have succeeded."""
+_BY_DEFAULT: Final = "before-hook-creation"
+"""The delete policy of a hook that states none."""
+_CREATING: Final = Method(tool=HELM, server_side=False)
 _FORGETS_VALUES: Final = (
     "Helm drops values that the release has now: --reset-then-reuse-values keeps them"
 )
@@ -71,15 +72,6 @@ _UNSEEN_REFUSALS: Final = (
 _HOW_TO_KEEP: Final = (
     "Helm keeps a claim to which an earlier upgrade has added helm.sh/resource-policy=keep"
 )
-
-
-class _Report(Command, kw_only=True):
-    """A part that only says something, such as why Helm refuses the command."""
-
-    request: Request
-
-    def send(self, server: Server) -> Request:
-        return self.request
 
 
 class HelmCommand(ChangingCommand, kw_only=True):
@@ -191,7 +183,7 @@ class _Action(Record, dict=True):
         return (yield from self._hooks(last, "post-delete"))
 
     def report(self, **facts: Any) -> Command:
-        return _Report(**self._part(), request=Request(**facts))
+        return Report(**self._part(), request=Request(**facts))
 
     def _part(self, *named: Named) -> dict[str, Any]:
         selection = Selection(named, self.release.namespace)
@@ -268,13 +260,15 @@ class _Action(Record, dict=True):
             yield WriteManifests(
                 **self._part(
                     *named_in({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}})
-                )
+                ),
+                method=_CREATING,
             )
 
     def _deploy(self, event: str, new: Revision, base: Revision | None) -> Parts:
         assert new.content is not None
-        succeeds = yield from self._hooks(new, f"pre-{event}")
+        succeeds, created = (yield from self._hooks(new, f"pre-{event}")), []
         if succeeds:
+            created = self._new_objects(new.content, base)
             succeeds = yield from self._run(
                 self._apply(new.content, base, server_side=self._is_server_side(new))
             )
@@ -284,8 +278,20 @@ class _Action(Record, dict=True):
             succeeds = yield from self._wait_for(new.content)
         if succeeds:
             succeeds = yield from self._hooks(new, f"post-{event}")
+        if not succeeds and created and self.command.call.is_set("cleanup-on-fail") and base:
+            yield _Delete(**self._part(*created), waits=False)
+            yield self.report(notes=["Helm then deletes the objects that it has created"])
         self._history.add(new, DEPLOYED if succeeds else FAILED)
         return succeeds
+
+    def _new_objects(self, content: Content, base: Revision | None) -> list[Named]:
+        snapshot = self.progress.server().snapshot
+        if base is not None and base.content is not None:
+            return [
+                named for name, named in content.objects.items() if name not in base.content.objects
+            ]
+        held = ((name, named) for name, named in content.objects.items() if named.type)
+        return [named for name, named in held if stored_object(named, name, snapshot) is None]
 
     def _apply(
         self, content: Content, base: Revision | None, *, server_side: bool | None
@@ -297,26 +303,17 @@ class _Action(Record, dict=True):
                 "Helm cannot replace objects that it applies server-side",
                 "use --force-conflicts instead, or add --server-side=false",
             )
-        last = base.content if base else None
-        try:
-            manifests = content.manifests
-        except KschedxError as error:  # such as a number in an annotation
-            problem = error.message.partition(": ")[2]  # its place is in no file of the user's
-            raise RefusedError(f"the API server refuses {problem}", error.hint) from None
-        change = ManifestChange(
-            manifests, last.manifests if last else None, prune=True, server_side=server_side
-        )
-        return ApplyRelease(
-            **self._part(*content.objects.values()),
-            content=content,
-            base=last,
-            live=base.live if base and server_side else {},
-            delivery=plan_delivery(change, server.with_documents(), server.release),
-            server_side=True,  # Helm writes no annotation with the last manifest
-            is_strict=bool(server_side),
-            force_conflicts=call.is_set("force-conflicts"),
+        for named in base.live.values() if base and server_side else ():
+            server.known.learn(named.in_namespace(self.release.namespace))
+        method = Method(
+            tool=HELM,
+            server_side=server_side,
             replaces=replaces,
+            is_strict=bool(server_side),
+            forces_conflicts=call.is_set("force-conflicts"),
         )
+        last = base.content.objects if base and base.content else {}
+        return WriteManifests(**self._part(*content.objects.values()), method=method, last=last)
 
     def _delete(
         self, revision: Revision, keep: Collection[ObjectName], *, waits: bool
@@ -335,13 +332,25 @@ class _Action(Record, dict=True):
 
         def is_kept(name: ObjectName, named: Named) -> bool:
             # An uninstall reads the annotation from the manifest, and an upgrade from the cluster.
-            stored = stored_object(named, name, snapshot) if keep or not named.manifest else None
-            is_marked = has_option(metadata_of(named.manifest), *HELM.keep)
-            return is_marked or bool(stored and field_owners(stored, snapshot).kept)
+            stored = stored_object(named, name, snapshot)
+            if has_option(metadata_of(named.manifest), *HELM.keep):
+                return True
+            if stored is None or not deployer_of(stored, snapshot).kept:
+                return False
+            if keep or named.manifest:
+                return bool(keep)
+            if (is_own := _has_set_keep(self.progress.server().first.original(stored))) is None:
+                unsure.append(
+                    f"Helm keeps {name} only if its chart has the annotation that says so"
+                )
+            return is_own is not False
 
+        unsure: list[str] = []
         dropped = {name: named for name, named in objects.items() if name not in keep}
         if kept := [name for name, named in dropped.items() if is_kept(name, named)]:
-            yield self.report(notes=[f"Helm keeps {few_names(list(map(str, kept)))}"])
+            yield self.report(
+                notes=[f"Helm keeps {few_names(list(map(str, kept)))}"], doubts=unsure
+            )
         gone = [named for name, named in dropped.items() if name not in kept]
         if any(named.kind.name == PersistentVolumeClaim.kind_name for named in gone):
             yield self.report(notes=[_HOW_TO_KEEP])
@@ -364,27 +373,31 @@ class _Action(Record, dict=True):
             for named, item in stored
             if isinstance(item, Rollable) and item.replaces_pods and not item.paused
         ]
-        return (
-            yield from self._run(
-                WaitFor(**self._part(*rolling), condition="rollout", timeout=self.command.timeout)
-            )
-        )
+        command = self.command
+        is_legacy = command.call.text("wait") == "legacy" or command.renderer.workstation.has_helm_3
+        condition = "mostly-rolled-out" if is_legacy else "rollout"
+        wait = WaitFor(**self._part(*rolling), condition=condition, timeout=command.timeout)
+        return (yield from self._run(wait))
 
     def _hooks(self, revision: Revision, event: str) -> Parts:
-        for hook in [] if self.command.call.is_set("no-hooks") else revision.hooks(event):
+        hooks = [] if self.command.call.is_set("no-hooks") else revision.hooks(event)
+        for number, hook in enumerate(hooks):
             if not (yield from self._hook(hook)):
                 yield self.report(notes=[f"Helm stops at its {event} hook {hook.name}"])
+                yield from self._delete_hooks([hook], "hook-failed")
+                yield from self._delete_hooks(hooks[:number], "hook-succeeded")
                 return False
+        yield from self._delete_hooks(hooks[::-1], "hook-succeeded")
         return True
 
     def _hook(self, hook: Named) -> Parts:
         part = self._part(hook)
-        if not (isinstance(hook.kind, Kind) and hook.kind.type in (Job, Pod)):
-            return (yield from self._run(WriteManifests(**part, is_strict=False)))
-        if HELM_HOOKS.deletes_first(metadata_of(hook.manifest)):
-            yield _Delete(**part, grace_seconds=0)
+        if not (yield from self._delete_hooks([hook], _BY_DEFAULT)):
+            return False
+        if hook.type not in (Job, Pod):
+            return (yield from self._run(WriteManifests(**part, method=_CREATING)))
         for step in (
-            WriteManifests(**part, mode="create", is_strict=False),
+            WriteManifests(**part, mode="create", method=_CREATING),
             WaitFor(**part, condition="started", timeout=self.command.timeout),
         ):
             if not (yield from self._run(step)):
@@ -393,9 +406,31 @@ class _Action(Record, dict=True):
         yield self.report(notes=["hooks are assumed to succeed once their pods have started"])
         return True
 
+    def _delete_hooks(self, hooks: Sequence[Named], policy: str) -> Parts:
+        """Delete the hooks that have this policy. Helm never deletes a definition."""
+        for hook in hooks:
+            policies = annotation_words(hook.manifest, f"{HELM_HOOK}-delete-policy")
+            kind = treatment_of(hook.kind, hook.name)
+            # The rights and the routes of a hook are meant to go with it.
+            is_followed = kind in (Treatment.SIMULATED, Treatment.REFERRED_TO)
+            if policy in (policies or (_BY_DEFAULT,)) and is_followed:
+                deletion = _Delete(
+                    **self._part(hook), grace_seconds=0, timeout=self.command.timeout
+                )
+                if not (yield from self._run(deletion)):
+                    return False
+        return True
+
+
+def _has_set_keep(original: dict[str, Any] | None) -> bool | None:
+    """Return whether Helm has set the annotation that keeps an object; None if that is unknown."""
+    managers = fields_by_manager(original or {})
+    annotations = managers.get(HELM.manager, {}).get("f:metadata", {}).get("f:annotations", {})
+    return f"f:{HELM.keep[0][0]}" in annotations if managers else None
+
 
 class _Delete(DeleteObjects, kw_only=True):
     ignores_missing: bool = True
 
-    def _if_none_matches(self, server: Server, request: Request) -> None:
+    def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         return

@@ -3,13 +3,14 @@
 from collections.abc import Iterator
 from typing import Any, Final
 
-from kschedx.apiserver.server import Server
+from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.named import Named
 from kschedx.base.lazy_regex import lazy_compile
-from kschedx.check.delivery import IN_RELEASES, is_in_release
 from kschedx.cluster.references import ObjectName
-from kschedx.deploy.errors import RefusedError, UndecidedError
+from kschedx.deploy.errors import UndecidedError
+from kschedx.deploy.helm.release_objects import IN_RELEASES, is_in_release
 from kschedx.deploy.helm.revisions import ReleaseName, RenderedRevision, Revision, stored_object
-from kschedx.deploy.selection import Named
+from kschedx.deploy.script_server import ScriptServer
 from kschedx.repository.masking import safe_message
 from kschedx.repository.workstation import Workstation
 from kschedx.snapshot.other_objects import is_custom
@@ -27,7 +28,7 @@ class UnknownKindError(RefusedError):
 
 
 def require_creatable(
-    new: RenderedRevision, base: Revision | None, server: Server, workstation: Workstation
+    new: RenderedRevision, base: Revision | None, server: ScriptServer, workstation: Workstation
 ) -> None:
     """Raise RefusedError if Helm would not begin to write, and UndecidedError if it cannot tell."""
     release, own = new.release, base.content.objects if base and base.content else {}
@@ -51,7 +52,7 @@ def require_creatable(
 
 
 def _headers(
-    objects: dict[ObjectName, Named], server: Server, *, brings_kinds: bool
+    objects: dict[ObjectName, Named], server: ScriptServer, *, brings_kinds: bool
 ) -> Iterator[dict[str, Any]]:
     """Yield the kind and the name of each object about which today's cluster is still right."""
     for name, named in objects.items():

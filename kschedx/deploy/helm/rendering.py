@@ -1,19 +1,19 @@
 """Renders the chart of `helm install` or `helm upgrade` with the values that Helm would use.
 
-Upstream: Helm pkg/action/upgrade.go reuseValues, pkg/cli/values/options.go (v4.2.0).
+Upstream: Helm pkg/cli/values/options.go (v4.2.0).
 """
 
 from __future__ import annotations
 
-import json
-import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from functools import cache, partial, reduce
 from typing import Any, Final
 
 from kschedx.api.release import Release
+from kschedx.apiserver.errors import RefusedError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.deploy.errors import RefusedError, UndecidedError
+from kschedx.deploy.errors import UndecidedError
 from kschedx.deploy.helm.flags import pulling_options, setting_options
 from kschedx.deploy.helm.preflight import UNKNOWN_KIND, UnknownKindError
 from kschedx.deploy.helm.revisions import (
@@ -22,11 +22,11 @@ from kschedx.deploy.helm.revisions import (
     ReleaseName,
     RenderedRevision,
     Revision,
-    Values,
 )
+from kschedx.deploy.helm.values import Values, coalesced, leaves, printed_values
 from kschedx.deploy.kubectl.flags import Call
 from kschedx.ecosystem.custom_resources import text_at
-from kschedx.repository.builds import Name, first_mapping
+from kschedx.repository.builds import Name, as_json, first_mapping
 from kschedx.repository.charts import Chart
 from kschedx.repository.helm import HelmBuild
 from kschedx.repository.problems import RenderError
@@ -59,11 +59,11 @@ class Renderer(Record, dict=True):
         self, release: ReleaseName, number: int, base: Revision | None, server: Release
     ) -> RenderedRevision:
         """Return the new revision. Raises RefusedError, UndecidedError or NotRenderedError."""
-        values = self._values_after(base)
-        if (key := (release, number, values)) not in self._results:
+        old = self._reused(base)
+        if (key := (release, number, as_json(old))) not in self._results:
             try:
                 with stopped_by_signals():
-                    self._results[key] = self._render(release, number, base, values, server)
+                    self._results[key] = self._render(release, number, base, old, server)
             except (RefusedError, UndecidedError) as error:
                 self._results[key] = error
         if isinstance(result := self._results[key], Exception):
@@ -109,28 +109,21 @@ class Renderer(Record, dict=True):
             or self.call.is_set("reset-values")
         ):
             return False
-        return not self._given_keys.issuperset(json.loads(base.values(with_defaults=False).stored))
+        return not self._given_keys.issuperset(base.values(with_defaults=False))
 
-    def _values_after(self, base: Revision | None) -> Values:
-        call, given = self.call, self._given
-        if base is None or call.is_set("reset-values") or not self._reuses:
-            return given
-        old = base.values(with_defaults=call.is_set("reuse-values"))
-        if old.options and given.files:
-            raise UndecidedError("a file of values on top of an earlier --set is not simulated")
-        return replace(
-            old,
-            files=(*old.files, *given.files),
-            options=(*old.options, *given.options),
-            texts=(*old.texts, *given.texts),
-        )
+    def _reused(self, base: Revision | None) -> list[dict[str, Any]]:
+        """Return the layers of values that the command takes from the revision before it."""
+        if base is None or self.call.is_set("reset-values") or not self._reuses:
+            return []
+        layers = (False, True) if self.call.is_set("reuse-values") else (False,)
+        return [base.values(with_defaults=each) for each in layers]
 
     def _render(
         self,
         release: ReleaseName,
         number: int,
         base: Revision | None,
-        values: Values,
+        old: list[dict[str, Any]],
         server: Release,
     ) -> RenderedRevision:
         find_program("helm")
@@ -143,15 +136,25 @@ class Renderer(Record, dict=True):
             release=release.name,
             namespace=release.namespace,
             server=server,
-            values=values.files,
-            options=(*values.options, *_as_upgrade_of(base)),
-            has_defaults=values.has_defaults,
             checks_schema=not self.call.is_set("skip-schema-validation"),
-            reused_values=values.stored,
             cluster_options=self._lookup_options if looks_up else (),
-            secrets=frozenset(_texts_in(values)),
         )
-        return self._revision_of(build, release, base, values, looks_up=looks_up)
+        values, downloads = self._given, self.workstation.downloads
+        alone = replace(_with_values(build, values, None), cluster_options=())
+        parsed = cache(partial(printed_values, alone, downloads, with_chart=False))
+        if old:
+            # Helm parses the new values alone, and then merges. The options stay on top, as JSON
+            # would turn their large numbers into floats, but they must not cancel a value twice.
+            new = parsed() if values.options or values.files else {}
+            values = Values(texts=tuple(values.secrets())) if None in leaves(new) else values
+            stored = as_json(reduce(coalesced, old, new))
+            values = replace(values, stored=stored, has_defaults=not old[1:])
+
+        def given() -> dict[str, Any]:
+            return reduce(coalesced, old[:1], parsed())
+
+        build = _with_values(build, values, base)
+        return self._revision_of(build, release, base, given, looks_up=looks_up)
 
     @property
     def _lookup_options(self) -> tuple[str, ...]:
@@ -167,7 +170,7 @@ class Renderer(Record, dict=True):
         build: HelmBuild,
         release: ReleaseName,
         base: Revision | None,
-        values: Values,
+        given: Callable[[], dict[str, Any]],
         *,
         looks_up: bool,
     ) -> RenderedRevision:
@@ -181,7 +184,7 @@ class Renderer(Record, dict=True):
                 if base is not None:
                     raise UnknownKindError(found[1], found[2]) from None
                 offline = replace(build, cluster_options=())  # an install may bring the kind
-                return self._revision_of(offline, release, base, values, looks_up=looks_up)
+                return self._revision_of(offline, release, base, given, looks_up=looks_up)
             if is_blind:
                 raise UndecidedError(f"{_NEEDS_CLUSTER}, and without them {error}") from None
             if looks_up and isinstance(base, RenderedRevision):
@@ -194,10 +197,22 @@ class Renderer(Record, dict=True):
         return RenderedRevision(
             release,
             Content(release, [item.value for item in items]),
-            values,
+            given,
+            cache(partial(printed_values, build, self.workstation.downloads, with_chart=True)),
             doubts=(_NEEDS_CLUSTER,) if is_blind else (),
             has_crds=any(map(_MAY_HOLD_CRDS.search, build.chart.files)),
         )
+
+
+def _with_values(build: HelmBuild, values: Values, base: Revision | None) -> HelmBuild:
+    return replace(
+        build,
+        values=values.files,
+        options=(*values.options, *_as_upgrade_of(base)),
+        has_defaults=values.has_defaults,
+        reused_values=values.stored,
+        secrets=frozenset(values.secrets()),
+    )
 
 
 def _with_revision(chart: Chart, number: int) -> Chart:
@@ -221,24 +236,3 @@ def _as_upgrade_of(base: Revision | None) -> Iterator[str]:
     ):
         if is_custom(version):
             yield f"--api-versions={version},{version}/{kind}"
-
-
-def _texts_in(values: Values) -> Iterator[str]:
-    """Yield the values that an error of Helm must not quote."""
-    yield from values.texts
-    for option in values.options:
-        stated = option.partition("=")[2]
-        yield stated.partition("=")[2]
-        yield from (part.split("=", 1)[-1] for part in stated.split(","))
-        yield from re.findall(r'"([^"]*)"', stated)
-    yield from _leaves(json.loads(values.stored or b"null"))
-    for file in values.files:
-        yield from _leaves(first_mapping(file, file.origin or "values"))
-
-
-def _leaves(value: Any) -> Iterator[str]:
-    if isinstance(value, dict | list):
-        for part in value.values() if isinstance(value, dict) else value:
-            yield from _leaves(part)
-    elif not isinstance(value, bool | None):
-        yield str(value)

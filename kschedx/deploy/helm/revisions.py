@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any, Final
 
-from kschedx.api.meta import Object, ObjectMeta
+from kschedx.api.meta import Object
+from kschedx.apiserver.documents import metadata_of
+from kschedx.apiserver.named import Named
 from kschedx.base.record import Record, cached_property
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.errors import UndecidedError
-from kschedx.deploy.selection import Named, named_in
+from kschedx.deploy.selection import named_in
 from kschedx.ecosystem.deploy_tools import (
     HELM,
     HELM_HOOK,
@@ -17,13 +19,10 @@ from kschedx.ecosystem.deploy_tools import (
     RELEASE_NAMESPACE,
     words_of,
 )
-from kschedx.repository.builds import as_json, items_in, mapping, mappings
-from kschedx.repository.tree import File
+from kschedx.repository.builds import items_in, mapping, mappings
 from kschedx.repository.workstation import Workstation
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.hooks import HookRules
-from kschedx.snapshot.files.manifests import Manifests, manifests_of
-from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -42,18 +41,6 @@ class ReleaseName(Record):
         return f"release {self.namespace}/{self.name}"
 
 
-class Values(Record):
-    """The values of a revision, from the lowest rank to the highest."""
-
-    stored: bytes = b""
-    has_defaults: bool = True
-    """False if `stored` includes the defaults of an earlier chart, which replace today's."""
-    files: tuple[File, ...] = ()
-    options: tuple[str, ...] = ()
-    texts: tuple[str, ...] = ()
-    """The contents of the files that the options name."""
-
-
 class Content(Record, dict=True):
     """The objects and the hooks of a revision."""
 
@@ -68,21 +55,8 @@ class Content(Record, dict=True):
         )
         return {self.name_of(named): named for each in ordinary for named in named_in(each)}
 
-    @cached_property
-    def manifests(self) -> Manifests:
-        """Those objects as `check` reads them."""
-        texts = (as_json(each.manifest) for each in self.objects.values())
-        return manifests_of(
-            (),
-            self.release.namespace,
-            [Document(str(self.release), text) for text in texts],
-            skip_others=True,
-        )
-
     def name_of(self, named: Named) -> ObjectName:
-        is_global = isinstance(named.kind, Kind) and not named.kind.namespaced
-        namespace = "" if is_global else named.namespace or self.release.namespace
-        return ObjectName(named.kind.name, namespace, named.name)
+        return named.in_namespace(self.release.namespace).address
 
     def hooks(self, event: str) -> list[Named]:
         """Return the hooks of an event, in the order in which Helm runs them."""
@@ -102,14 +76,6 @@ class Content(Record, dict=True):
 HELM_HOOKS: Final = HookRules(HELM)
 
 
-def metadata_of(document: Any) -> Object:
-    """Return an object with the annotations of a document, whatever its kind."""
-    annotations = mapping(value_at(document, "metadata.annotations"))
-    return Object(
-        metadata=ObjectMeta(annotations={key: str(value) for key, value in annotations.items()})
-    )
-
-
 def stored_object(named: Named, name: ObjectName, snapshot: Snapshot) -> Object | None:
     """Return an object of a revision as the cluster has it, if its kind is read."""
     if not isinstance(kind := named.kind, Kind):
@@ -118,8 +84,8 @@ def stored_object(named: Named, name: ObjectName, snapshot: Snapshot) -> Object 
 
 
 def annotation_words(document: Any, key: str) -> tuple[str, ...]:
-    """Return the words in one annotation of a document."""
-    return words_of(metadata_of(document), key)
+    """Return the words in one annotation of a document, in lower case as Helm reads them."""
+    return tuple(map(str.lower, words_of(metadata_of(document), key)))
 
 
 class Revision(Record, dict=True):
@@ -144,7 +110,8 @@ class Revision(Record, dict=True):
     def hooks(self, event: str) -> list[Named]:
         return self.content.hooks(event) if self.content else []
 
-    def values(self, *, with_defaults: bool) -> Values:
+    def values(self, *, with_defaults: bool) -> dict[str, Any]:
+        """Return the values that the user has given, or those and the defaults of its chart."""
         raise UndecidedError(
             f"Helm reuses the values of {self.release}, which only the live cluster shows"
         )
@@ -172,11 +139,11 @@ class InstalledRevision(Revision, dict=True):
         own = (items for kind, items in by_kind.items() if not kind.endswith("(related)"))
         return Content(self.release, [each for items in own for each in mappings(items)]).objects
 
-    def values(self, *, with_defaults: bool) -> Values:
+    def values(self, *, with_defaults: bool) -> dict[str, Any]:
         stored = (
             self._ask("get", "values", "--all") if with_defaults else self._status.get("config")
         )
-        return Values(as_json(mapping(stored)), not with_defaults)
+        return mapping(stored)
 
     @cached_property
     def _status(self) -> dict[str, Any]:
@@ -192,7 +159,9 @@ class RenderedRevision(Revision, dict=True):
     """A revision that a command of the script makes."""
 
     rendered: Content
-    given: Values
+    given: Callable[[], dict[str, Any]]
+    computed: Callable[[], dict[str, Any]]
+    """The functions that return its values. Few scripts need them, and each starts helm."""
     doubts: tuple[str, ...] = ()
     has_crds: bool = False
     """Whether the chart has a folder crds, which Helm installs before it looks at any kind."""
@@ -206,8 +175,8 @@ class RenderedRevision(Revision, dict=True):
     def content(self) -> Content:
         return self.rendered
 
-    def values(self, *, with_defaults: bool) -> Values:
-        return self.given
+    def values(self, *, with_defaults: bool) -> dict[str, Any]:
+        return self.computed() if with_defaults else self.given()
 
 
 class History(Record):

@@ -11,22 +11,23 @@ from typing import Any, Final
 
 from kschedx.api.label_syntax import is_label, label_key_error
 from kschedx.api.meta import Object
-from kschedx.api.node import Node
-from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, PREFER_NO_SCHEDULE, Node
 from kschedx.api.quantity import is_quantity
+from kschedx.api.schema import Value
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, Scalable, Workload
-from kschedx.apiserver.invalid_values import EFFECTS
-from kschedx.apiserver.server import Server, containers_in, pod_spec_in
-from kschedx.cluster.references import ObjectName
-from kschedx.deploy.errors import RefusedError, UndecidedError, UnreadableError
-from kschedx.deploy.kubectl.flags import Call
-from kschedx.snapshot.admission.merge import Value
-from kschedx.snapshot.admission.patches import (
+from kschedx.apiserver.documents import containers_in, pod_spec_in
+from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.patches import (
     PatchError,
     json_patched,
     merge_patched,
     strategically_patched,
 )
+from kschedx.apiserver.server import Server
+from kschedx.apiserver.write import schema_in
+from kschedx.cluster.references import ObjectName
+from kschedx.deploy.errors import UndecidedError, UnreadableError
+from kschedx.deploy.kubectl.flags import Call
 from kschedx.snapshot.admission.stored_template import changed_fields
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.convert import is_read
@@ -40,6 +41,7 @@ It raises RefusedError or UndecidedError.
 Edited = tuple[Edit, Sequence[str]]
 
 _WITH_REVISIONS: Final = ("DaemonSet", "Deployment", "StatefulSet")
+_EFFECTS: Final = (NO_SCHEDULE, PREFER_NO_SCHEDULE, NO_EXECUTE)
 _PAUSABLE: Final = ("Deployment",)
 _PATCH_TYPES: Final = ("strategic", "merge", "json")
 
@@ -160,9 +162,9 @@ def _taint(word: str) -> Value:
     pair, _, effect = word.removesuffix("-").partition(":")
     key, equals, value = pair.partition("=")
     is_any_effect = word.endswith("-") and ":" not in word and not equals
-    if not is_label(key, value) or not (effect in EFFECTS or is_any_effect):
+    if not is_label(key, value) or not (effect in _EFFECTS or is_any_effect):
         raise UnreadableError(
-            f"write a taint as KEY=VALUE:EFFECT, with one of {', '.join(EFFECTS)}"
+            f"write a taint as KEY=VALUE:EFFECT, with one of {', '.join(_EFFECTS)}"
         )
     return {"key": key, "value": value, "effect": effect}
 
@@ -183,8 +185,7 @@ def patch(call: Call, body: Any) -> Edited:
             raise _refused(item, "takes no strategic patch", "add --type=merge")
         try:
             if kind == "strategic":
-                is_budget = isinstance(item, PodDisruptionBudget)
-                return strategically_patched(document, body, has_atomic_selector=is_budget)
+                return strategically_patched(document, body, schema_in(document))
             if isinstance(body, list):
                 return json_patched(document, body)
             return _merging(body, document)
@@ -197,8 +198,8 @@ def patch(call: Call, body: Any) -> Edited:
     return edit, call.arguments
 
 
-def _containers(document: Value, item: Object, pattern: str, *, with_init: bool) -> list[Value]:
-    every = containers_in(document, with_init=with_init)
+def _containers(document: Value, item: Object, pattern: str) -> list[Value]:
+    every = containers_in(document)
     chosen = [each for each in every if fnmatchcase(str(each.get("name")), pattern)]
     if not chosen:
         names = ", ".join(str(each.get("name")) for each in every)
@@ -215,7 +216,7 @@ def set_image(call: Call) -> Edited:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         for name, image in images.items():
-            for container in _containers(document, item, name, with_init=True):
+            for container in _containers(document, item, name):
                 container["image"] = image
         return document
 
@@ -238,7 +239,7 @@ def set_resources(call: Call) -> Edited:
         raise UnreadableError("kubectl set resources needs --requests or --limits")
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        for container in _containers(document, item, call.text("containers", "*"), with_init=True):
+        for container in _containers(document, item, call.text("containers", "*")):
             container["resources"] = _merging(sides, container["resources"])
         return document
 
@@ -253,7 +254,7 @@ def set_env(call: Call) -> Edited:
     def edit(document: Value, item: Object, server: Server) -> Any:
         if None in values.values() and not server.is_whole(item):
             raise UndecidedError(f"the variables of {ObjectName.of(item)} were not read")
-        for container in _containers(document, item, call.text("containers", "*"), with_init=True):
+        for container in _containers(document, item, call.text("containers", "*")):
             container["env"] = list(_with_variables(container.get("env") or (), values))
         return document
 
@@ -320,7 +321,7 @@ def undo(call: Call) -> Edited:
     wanted = call.number("to-revision", 0)
 
     def edit(document: Value, item: Object, server: Server) -> Any:
-        revisions = server.revisions(_rolled_out(item, call.verb))
+        revisions = server.revisions.of(_rolled_out(item, call.verb))
         number = wanted or max(sorted(revisions)[:-1], default=-1)
         if not revisions or not value_at(revisions.get(number, document), "spec"):
             raise UndecidedError(f"the revisions of {ObjectName.of(item)} were not read")

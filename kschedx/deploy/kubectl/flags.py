@@ -20,8 +20,14 @@ _SELECTING: Final = f"{_FILES} selector,l= all"
 _MANY: Final = f"{_SELECTING} all-namespaces,A field-selector="
 _CREATING: Final = f"{_WRITING} save-config validate"
 _FLAGS: Final = {
-    "apply": f"{_WRITING} {_FILES} validate server-side force-conflicts",
+    "apply": f"{_WRITING} {_FILES} validate server-side force-conflicts selector,l= all prune "
+    "prune-allowlist=",
+    "autoscale": f"{_CREATING} {_FILES} min= max= cpu= cpu-percent= memory= name=",
+    "expose": f"{_CREATING} {_FILES} port= target-port= protocol= type= name= selector= labels,l= "
+    "cluster-ip= external-ip= session-affinity=",
+    "config set-context": "current",
     "create": f"{_CREATING} {_FILES}",
+    "create cronjob": f"{_CREATING} image= schedule= restart=",
     "create deployment": f"{_CREATING} image= replicas,r= port=",
     "create job": f"{_CREATING} image= from=",
     "create namespace": _CREATING,
@@ -55,17 +61,19 @@ _FLAGS: Final = {
 VERBS: Final = tuple(_FLAGS)
 _UNREAD_KINDS: Final = "clusterrole clusterrolebinding configmap ingress role rolebinding secret"
 READING_VERBS: Final = (
-    "get",
-    "describe",
-    "logs",
-    "top",
-    "diff",
-    "events",
-    "version",
-    "rollout history",
+    *("api-resources", "api-versions", "cluster-info", "completion", "describe", "diff", "events"),
+    *("explain", "get", "kustomize", "logs", "options", "top", "version"),
+    *("apply view-last-applied", "auth can-i", "auth whoami", "plugin list", "rollout history"),
+    *("config current-context", "config get-clusters", "config get-contexts", "config get-users"),
+    "config view",
 )
+_READING: Final = "output,o= selector,l= field-selector= all-namespaces,A"
 _LENIENT: Final = {
-    **dict.fromkeys(READING_VERBS, "output,o= selector,l= field-selector= all-namespaces,A"),
+    **dict.fromkeys(READING_VERBS, _READING),
+    "diff": f"{_FILES} server-side force-conflicts",
+    "get": f"{_READING} watch,w watch-only",
+    "events": f"{_READING} watch,w",
+    "logs": f"{_READING} follow,f",
     **{
         f"create {kind}": f"{_CREATING} from-literal= from-file= from-env-file= type= cert= key="
         for kind in _UNREAD_KINDS.split()
@@ -73,6 +81,7 @@ _LENIENT: Final = {
 }
 """The verbs that take any flag, each with the flags that are read."""
 _SYNONYMS: Final = {
+    "create cj": "create cronjob",
     "create cm": "create configmap",
     "create deploy": "create deployment",
     "create ing": "create ingress",
@@ -85,7 +94,7 @@ _SYNONYMS: Final = {
 }
 
 _HINTS: Final = {
-    "--prune": "kschedx check NEW --base OLD also tests what is removed",
+    "--applyset": "kschedx check NEW --base OLD also tests what is removed",
     **dict.fromkeys(
         ("--as", "--cluster", "--server", "--token", "--user"),
         "give it to kschedx itself, before the word kubectl",
@@ -161,7 +170,11 @@ def _verb(leading: Sequence[str]) -> tuple[str, int]:
     if leading[1:] and (verb := _SYNONYMS.get(both, both)) in verbs:
         return verb, 2
     has_parts = any(verb.startswith(f"{leading[0]} ") for verb in verbs)
-    if leading[0] in verbs and " " not in leading[0] and not (has_parts and leading[1:]):
+    if (
+        leading[0] in verbs
+        and " " not in leading[0]
+        and not (leading[0] == "create" and leading[1:])
+    ):
         return leading[0], 1
     name = " ".join(map(shown, leading if has_parts else leading[:1]))
     hint = did_you_mean(closest_names(name, verbs, 1)) or "kschedx try -h lists the verbs"

@@ -6,13 +6,15 @@ Upstream: kubectl pkg/cmd/create (v0.35.4).
 from collections.abc import Callable, Mapping
 from typing import Final
 
+from kschedx.api.schema import Value
 from kschedx.api.selectors import IN, parse_selector_text
+from kschedx.apiserver.named import Named, OtherKind
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.deploy.errors import UnreadableError
 from kschedx.deploy.kubectl.edits import amounts_in
 from kschedx.deploy.kubectl.flags import VERBS, Call
-from kschedx.deploy.selection import Named, OtherKind, kind_named
-from kschedx.snapshot.admission.merge import Value
+from kschedx.deploy.manifests import IS_PARTIAL
+from kschedx.deploy.selection import kind_named
 from kschedx.snapshot.kinds import parse_kind
 
 _NUMBER: Final = lazy_compile(r"-?[0-9]{1,10}")
@@ -62,7 +64,8 @@ def _unread_object(call: Call) -> Named:
         # The empty key stands for unknown ones, as the path may be a folder.
         keys += [key] if equals else [key.rpartition("/")[2], ""]
     keys += ("" for _ in call.flags.get("from-env-file", ()))
-    return Named(kind, words[0], manifest={"data": dict.fromkeys(keys, "")})
+    metadata = {"name": words[0], "annotations": {IS_PARTIAL: "true"}}
+    return Named(kind, words[0], manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")})
 
 
 def _required(call: Call, flag: str) -> str:
@@ -95,6 +98,12 @@ def _job(call: Call, name: str) -> Value:
         return {}  # the CronJob has its spec
     containers = [{"name": name, "image": _required(call, "image")}]
     return {"spec": {"template": {"spec": {"containers": containers, "restartPolicy": "Never"}}}}
+
+
+def _cron_job(call: Call, name: str) -> Value:
+    job = _job(call, name)
+    job["spec"]["template"]["spec"]["restartPolicy"] = call.text("restart", "OnFailure")
+    return {"spec": {"schedule": _required(call, "schedule"), "jobTemplate": job}}
 
 
 def _budget(call: Call, name: str) -> Value:
@@ -136,6 +145,7 @@ def _quota(call: Call, name: str) -> Value:
 
 
 _FIELDS: Final[Mapping[str, Callable[[Call, str], Value]]] = {
+    "cronjob": _cron_job,
     "deployment": _deployment,
     "job": _job,
     "poddisruptionbudget": _budget,

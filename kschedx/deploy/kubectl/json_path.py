@@ -10,9 +10,10 @@ from typing import Final
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.workload import Scalable
+from kschedx.apiserver.errors import RefusedError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record
-from kschedx.deploy.errors import RefusedError, UnreadableError
+from kschedx.deploy.errors import UnreadableError
 from kschedx.snapshot.kinds import Kind
 
 _MAX_LENGTH: Final = 500

@@ -5,11 +5,13 @@ from typing import Final
 
 from kschedx.api.meta import DEFAULT_NAMESPACE, Object
 from kschedx.api.pod import Pod
+from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.named import Named
 from kschedx.base.record import Record
-from kschedx.deploy.errors import RefusedError, UnreadableError
+from kschedx.deploy.errors import UnreadableError
 from kschedx.deploy.kubectl.flags import GLOBAL_FLAGS, Call, flags_in
 from kschedx.deploy.kubectl.json_path import JsonPath, parse_json_path
-from kschedx.deploy.selection import Named, Selection, selection_of
+from kschedx.deploy.selection import Selection, selection_of
 from kschedx.deploy.treatment import Treatment, treatment_of
 from kschedx.snapshot.kinds import BY_TYPE, Kind
 from kschedx.snapshot.snapshot import Snapshot, key_of

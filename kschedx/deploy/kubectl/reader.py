@@ -5,7 +5,10 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from typing import Any, Final
 
-from kschedx.api.selectors import EVERYTHING, parse_selector_text
+from kschedx.api.selectors import EVERYTHING, Selector, parse_selector_text
+from kschedx.apiserver.apply import Method
+from kschedx.apiserver.documents import metadata_of
+from kschedx.apiserver.named import Named
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.cel.times import parse_duration
@@ -16,19 +19,24 @@ from kschedx.deploy.commands import (
     DryRun,
     EditObjects,
     Get,
+    Report,
     Runner,
+    SetNamespace,
     Sleep,
     WaitFor,
-    WriteManifests,
 )
 from kschedx.deploy.errors import UnreadableError
-from kschedx.deploy.kubectl import edits
+from kschedx.deploy.kubectl import derived, edits
 from kschedx.deploy.kubectl.flags import READING_VERBS, Call, parse_call
 from kschedx.deploy.kubectl.generators import generated
+from kschedx.deploy.kubectl.prune import ApplyAndPrune, pruned_kinds
 from kschedx.deploy.kubectl.query import STAND_IN
-from kschedx.deploy.selection import Named, Selection, named_in, selection_of
+from kschedx.deploy.manifests import Diff, WriteManifests
+from kschedx.deploy.request import Request
+from kschedx.deploy.selection import Selection, named_in, selection_of
 from kschedx.deploy.shell import Line
 from kschedx.deploy.shell.programs import kubectl_arguments, program_of
+from kschedx.ecosystem.deploy_tools import KUBECTL
 from kschedx.scenarios.drain.kubectl import DrainOptions
 from kschedx.snapshot.files.yaml_values import documents
 
@@ -51,6 +59,7 @@ _EDITS: Final[Mapping[str, Callable[[Call], edits.Edited]]] = {
     "taint": edits.taint,
     "uncordon": edits.cordon,
 }
+_DERIVED: Final = {"autoscale": derived.autoscaler, "expose": derived.service}
 _CONDITIONS: Final = {
     "delete": "delete",
     "condition=ready": "ready",
@@ -133,11 +142,14 @@ class _Reader(Record):
     def _command(self) -> Command:
         verb, dry_run = self.call.verb, self.call.text("dry-run", "none")
         if verb in READING_VERBS:
-            return self._get()
+            return self._reading()
+        if verb == "config set-context":
+            return self._set_context()
         command = self._by_verb()
         if dry_run not in ("none", "false", "true", "client", "server"):
             raise UnreadableError("--dry-run must be none, client or server")
         if dry_run == "server":
+            command = command.apply if isinstance(command, ApplyAndPrune) else command
             return DryRun(
                 **self._place,
                 selection=command.selection,
@@ -207,32 +219,85 @@ class _Reader(Record):
         edit, words = edits.patch(self.call, body)
         return EditObjects(**self._place, selection=self._selection(words), edit=edit, patch=body)
 
-    def _get(self) -> Command:
+    def _reading(self) -> Command:
         call, selection = self.call, Selection((), "")
-        if call.verb == "get" and "unknown" not in call.flags:
+        place = self._place | {"without_effect": ONLY_READS}
+        if call.verb == "diff":
+            apply = None
             with suppress(KschedxError):  # whatever it names, it changes nothing
+                apply = self._manifest_command("apply", list(self._manifests()))
+            return Diff(**place, apply=apply)
+        if any(call.text(flag) == "true" for flag in ("follow", "watch", "watch-only")):
+            return Report(**place, request=Request(interruption="it never ends", never_ends=True))
+        if call.verb in ("describe", "get") and "unknown" not in call.flags:
+            with suppress(KschedxError):
                 selection = selection_of(call, call.arguments, (), needs_all=False)
-        return Get(**self._place, selection=selection, without_effect=ONLY_READS)
+        return Get(**place, selection=selection, takes_prefixes=call.verb == "describe")
+
+    def _set_context(self) -> Command:
+        call = self.call
+        if call.arguments or not (call.is_set("current") and call.text("namespace")):
+            problem = "kubectl config set-context is read only with --current and --namespace"
+            raise UnreadableError(problem)
+        unchanged = "it changes nothing in the cluster"
+        return SetNamespace(
+            **self._place, namespace=call.text("namespace"), without_effect=unchanged
+        )
 
     def _write(self) -> Command:
-        call, is_generated = self.call, " " in self.call.verb
-        if not is_generated and (
-            call.arguments or call.flags.keys().isdisjoint(("filename", "kustomize"))
-        ):
+        call = self.call
+        if call.verb in _DERIVED:
+            return self._derived(call.arguments, _DERIVED[call.verb](call))
+        if "from" in call.flags:
+            kind, _, name = call.text("from").partition("/")
+            if not (kind.startswith(("cronjob", "cj")) and name and call.arguments):
+                raise UnreadableError("kubectl create job needs a name, and --from=cronjob/NAME")
+            return self._derived([f"cronjob/{name}"], derived.job_from_cron_job(call))
+        if " " in call.verb:
+            return self._manifest_command("create", [generated(call)])
+        if call.arguments or call.flags.keys().isdisjoint(("filename", "kustomize")):
             raise UnreadableError(f"{call.name} needs files with -f, and no other arguments")
-        named = [generated(call)] if is_generated else list(self._manifests())
-        kind, _, cron_job = call.text("from").partition("/")
-        if "from" in call.flags and not (kind.startswith(("cronjob", "cj")) and cron_job):
-            raise UnreadableError("--from must be cronjob/NAME")
-        only_namespace = Call(call.verb, (), {"namespace": (call.text("namespace"),)})
+        labels = (
+            parse_selector_text(call.text("selector")) if "selector" in call.flags else EVERYTHING
+        )
+        named = [n for n in self._manifests() if labels.matches(metadata_of(n.manifest).labels)]
+        if not named:
+            raise UnreadableError("no object in the files has the labels of --selector")
+        command = self._manifest_command(call.verb, named)
+        return self._pruning(command, labels) if call.is_set("prune") else command
+
+    def _pruning(self, apply: WriteManifests, labels: Selector) -> Command:
+        call = self.call
+        if call.is_set("all") == ("selector" in call.flags) or apply.method.server_side:
+            raise UnreadableError("--prune needs --selector or --all, and a client-side apply")
+        kinds = pruned_kinds(call.flags.get("prune-allowlist", ()))
+        return ApplyAndPrune(
+            **self._place, selection=apply.selection, apply=apply, labels=labels, kinds=kinds
+        )
+
+    def _derived(self, words: Sequence[str], derive: derived.Derive) -> Command:
+        selection = selection_of(self._only_namespace, words, list(self._manifests()))
+        method = self._method("create")
+        return derived.CreateFrom(**self._place, selection=selection, method=method, derive=derive)
+
+    def _manifest_command(self, mode: str, named: Sequence[Named]) -> WriteManifests:
+        selection = selection_of(self._only_namespace, (), named)
         return WriteManifests(
-            **self._place,
-            selection=selection_of(only_namespace, (), named),
-            mode=call.verb.split()[0],
-            server_side=call.is_set("server-side"),
-            force_conflicts=call.is_set("force-conflicts"),
-            cron_job=cron_job,
+            **self._place, selection=selection, method=self._method(mode), mode=mode
+        )
+
+    @property
+    def _only_namespace(self) -> Call:
+        return Call(self.call.verb, (), {"namespace": (self.call.text("namespace"),)})
+
+    def _method(self, mode: str) -> Method:
+        call, is_apply = self.call, mode == "apply"
+        return Method(
+            tool=KUBECTL,
+            server_side=call.is_set("server-side") if is_apply else not call.is_set("save-config"),
+            replaces=mode == "replace",
             is_strict=call.text("validate", "true") in ("true", "strict"),
+            forces_conflicts=call.is_set("force-conflicts") or not is_apply,
         )
 
     def _delete(self, selection: Selection | None = None) -> Command:
@@ -240,7 +305,7 @@ class _Reader(Record):
         if cascade not in ("true", "false", "background", "foreground", "orphan"):
             raise UnreadableError("--cascade must be background, foreground or orphan")
         grace = 1 if call.is_set("now") else call.number("grace-period", -1)
-        if call.is_set("force"):
+        if call.is_set("force") and call.verb == "delete":
             grace = max(grace, 0)
         elif grace == 0:
             grace = 1

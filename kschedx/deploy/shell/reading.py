@@ -7,8 +7,10 @@ expands it anew, since what `kubectl get` prints depends on the commands before 
 import re
 from collections.abc import Mapping, Sequence
 from functools import partial
+from typing import Final
 
 from kschedx.base.errors import KschedxError
+from kschedx.base.lazy_regex import lazy_compile
 from kschedx.deploy.commands import Command, Runner, Sleep
 from kschedx.deploy.errors import UnreadableError
 from kschedx.deploy.kubectl.reader import Readers, Script, read_line
@@ -18,6 +20,9 @@ from kschedx.deploy.shell.lines import LineReader
 from kschedx.deploy.shell.problems import Problems
 from kschedx.deploy.shell.syntax import NAME, Chain, Literal, Pipeline, SimpleCommand
 from kschedx.deploy.shell.variables import require_ordinary
+
+_SHEBANG: Final = lazy_compile(r"#!.*sh[ \t]+(-[Eeux]+(o[ \t]+pipefail)?)\s")
+"""The first line of a script, if it gives the shell options that kschedx reads."""
 
 
 class _Rehearsal(Runner):
@@ -86,4 +91,8 @@ def _statements(source: str | Sequence[str], problems: Problems) -> Sequence[Cha
     from kschedx.deploy.shell.scanner import parse_script  # it loads tree-sitter
 
     require_size(len(source.encode(errors="replace")))
-    return parse_script(source, problems)
+    statements = parse_script(source, problems)
+    if options := _SHEBANG.match(source):
+        command = SimpleCommand([[Literal(word)] for word in ("set", *options[1].split())])
+        return [[Pipeline(1, [command])], *statements]
+    return statements

@@ -4,12 +4,14 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import ParamSpec, TypeVar
 
+from kschedx.apiserver.errors import RefusedError
 from kschedx.base.errors import KschedxError
-from kschedx.deploy.commands import Answered, Command, Runner
-from kschedx.deploy.errors import NoObjectError, RefusedError, ShellError
+from kschedx.deploy.commands import Command, Report, Runner
+from kschedx.deploy.errors import NoObjectError, ShellError
 from kschedx.deploy.kubectl.flags import leading_arguments, parse_call
 from kschedx.deploy.kubectl.query import Query, parse_query
 from kschedx.deploy.kubectl.reader import ONLY_READS
+from kschedx.deploy.request import Request
 from kschedx.deploy.shell import Line
 from kschedx.deploy.shell.limits import MAX_COMMANDS, Counted
 from kschedx.deploy.shell.lines import LineReader
@@ -61,7 +63,11 @@ class ShellSession:
         return all(map(self._carry_out, commands))
 
     def query(self, line: Line, place: str) -> tuple[str, bool]:
-        """Also return what `kubectl get` prints. `place` says where it stands, for a message."""
+        """Run a `kubectl get`, and return its output and whether it succeeds.
+
+        A line that was refused counts as a success with an unknown output, so that the lines after
+        it are read too. `place` says where the command stands, for a message.
+        """
         arguments = kubectl_arguments(line.words)
         hint = "use kubectl get, or write out the value"
         if UNKNOWN in program_of(line.words):
@@ -81,9 +87,8 @@ class ShellSession:
     def _answer(self, query: Query, line: int) -> tuple[str, bool]:
         text, errors = self.attempt(query.answer, self._runner.server().snapshot) or (UNKNOWN, [])
         notes = [] if text.strip() or errors else [f"in line {line}, kubectl get prints nothing"]
-        command = Answered(
-            line=line, verb="get", without_effect=ONLY_READS, refusals=errors, notes=notes
-        )
+        request = Request(refusals=list(errors), notes=notes)
+        command = Report(line=line, verb="get", without_effect=ONLY_READS, request=request)
         return text, self._runner.run(command)
 
     def _carry_out(self, command: Command) -> bool:
@@ -116,7 +121,8 @@ class ShellSession:
             refusal = RefusedError(
                 error.message, "kubectl get has printed no name for it", "no-such-object"
             )
-            return [Answered(line=line.number, verb=parse_call(arguments).verb, refusals=[refusal])]
+            request = Request(refusals=[refusal])
+            return [Report(line=line.number, verb=parse_call(arguments).verb, request=request)]
 
 
 def has_unknown(line: Line) -> bool:

@@ -7,8 +7,8 @@ Upstream: pkg/controller/statefulset/stateful_set_utils.go getPersistentVolumeCl
 isClaimOwnerUpToDate, updateClaimOwnerRefForSetAndPod; stateful_pod_control.go (v1.30.14 to
 v1.37.2).
 Differences: the garbage collector takes no time, so a new pod never finds a claim that awaits
-collection. Owner references are updated only while `whenScaled` is Delete. The volume of a deleted
-claim stays bound to it, so no other claim can use the volume.
+collection. Owner references are updated only while `whenScaled` is Delete, and when `whenDeleted`
+changes. The volume of a deleted claim stays bound to it, so no other claim can use the volume.
 """
 
 from collections.abc import Iterator
@@ -20,9 +20,11 @@ from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.base.record import replace
+from kschedx.cluster.ownership import Owner
 from kschedx.engine.causes.simulation import Unknown
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
+from kschedx.snapshot.kinds import BY_TYPE
 
 DELETE: Final = "Delete"
 _POD: Final = "Pod"
@@ -98,7 +100,21 @@ def disown_claims(world: World, item: StatefulSet, live: LivePod) -> None:
         _set_owner_references(world, item, live, ())
 
 
-def _claims(world: World, item: StatefulSet, live: LivePod) -> Iterator[PersistentVolumeClaim]:
+def follow_deletion_policy(world: World, item: Workload) -> None:
+    """Make a workload the owner of its pods' claims if `whenDeleted` is Delete, or else not."""
+    version = BY_TYPE[type(item)].api_version
+    reference = OwnerReference(_SET, item.name, item.metadata.uid, version, controller=True)
+    owners = (reference,) if deletes_claims_with_set(item) else ()
+    for live in world.store.pods_of(Owner.of(item)):
+        _set_owner_references(world, item, live, owners)
+
+
+def deletes_claims_with_set(item: Workload) -> bool:
+    """Whether the claims of a workload's pods are deleted with the workload."""
+    return item.claim_retention is not None and item.claim_retention.when_deleted == DELETE
+
+
+def _claims(world: World, item: Workload, live: LivePod) -> Iterator[PersistentVolumeClaim]:
     claims = world.snapshot.all(PersistentVolumeClaim)
     for name in claims_of(item, live.pod.name).values():
         claim = claims.get(f"{item.namespace}/{name}")
@@ -107,7 +123,7 @@ def _claims(world: World, item: StatefulSet, live: LivePod) -> Iterator[Persiste
 
 
 def _set_owner_references(
-    world: World, item: StatefulSet, live: LivePod, references: tuple[OwnerReference, ...]
+    world: World, item: Workload, live: LivePod, references: tuple[OwnerReference, ...]
 ) -> None:
     """Set the owner references of the pod's claims to `references`.
 

@@ -11,6 +11,7 @@ import msgspec
 
 from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object, Struct
+from kschedx.api.schema import schema_of
 from kschedx.base.record import replace
 from kschedx.ecosystem.deploy_tools import (
     DEPLOY_TOOLS,
@@ -20,13 +21,13 @@ from kschedx.ecosystem.deploy_tools import (
     deploy_tool_of,
     has_option,
 )
-from kschedx.snapshot.admission.merge import Fields, fields_of, union, within
-from kschedx.snapshot.kinds import APPLIED, MERGED
+from kschedx.snapshot.admission.field_sets import Fields, fields_of, union, within
+from kschedx.snapshot.kinds import APPLIED, BY_NAME, MERGED
 from kschedx.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
 
 LAST_APPLIED: Final = "kubectl.kubernetes.io/last-applied-configuration"
 FIELD_OWNERS: Final = "kschedx.io/field-owners"
-_CLIENT_SIDE: Final = "kubectl-client-side-apply"
+CLIENT_SIDE: Final = "kubectl-client-side-apply"
 """The field manager of `kubectl apply` without --server-side."""
 
 
@@ -69,14 +70,38 @@ class _Entry(Struct, frozen=True):
 
 def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
     """Return the owners of the object's fields, as far as the snapshot shows them."""
-    original = snapshot.original(item)
+    return owners_in(item, snapshot.original(item))
+
+
+def deployer_of(item: Object, snapshot: Snapshot) -> FieldOwners:
+    """Return the tool that deploys an object, without the fields that it owns."""
+    return _deployer(item, snapshot.original(item))
+
+
+def _deployer(item: Object, original: dict[str, Any] | None) -> FieldOwners:
     if original is None and FIELD_OWNERS in item.metadata.annotations:
         return _saved_owners(item)
-    entries = [(entry, spec) for entry in _entries(original or {}) if (spec := entry.spec)]
-    managers = {entry.manager for entry, _ in entries}
+    managers = {entry.manager for entry in _entries(original or {}) if entry.spec}
     deploy_tool = deploy_tool_of(item, managers)
     kept = has_option(item, *deploy_tool.keep)
-    owners = FieldOwners(deploy_tool.code, kept=kept, eks_add_on=EKS_MANAGER in managers)
+    return FieldOwners(deploy_tool.code, kept=kept, eks_add_on=EKS_MANAGER in managers)
+
+
+def fields_by_manager(original: dict[str, Any]) -> dict[str, Fields]:
+    """Return the fields that each manager has set, in the whole object."""
+    found: dict[str, Fields] = {}
+    for entry in _entries(original):
+        found[entry.manager] = union([found.get(entry.manager, {}), entry.fields_v1])
+    return found
+
+
+def owners_in(item: Object, original: dict[str, Any] | None) -> FieldOwners:
+    """Return the owners of an object's fields. `original` has all of these, if they are known."""
+    owners = _deployer(item, original)
+    if original is None and FIELD_OWNERS in item.metadata.annotations:
+        return owners
+    entries = [(entry, spec) for entry in _entries(original or {}) if (spec := entry.spec)]
+    deploy_tool = owners.deploy_tool
     its_own = [each for each in entries if each[0].manager == deploy_tool.manager]
     is_client_side = not (deploy_tool.keeps_releases or _kubectl_went_server_side(entries))
     last = _last_applied(item) if is_client_side else None
@@ -84,11 +109,11 @@ def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
     applying = [
         (entry, spec)
         for entry, spec in its_own or (entries if last is None else ())
-        if entry.operation == "Apply" and ("f:template" in spec or isinstance(item, MERGED))
+        if entry.operation == "Apply" and ("f:template" in spec or not isinstance(item, APPLIED))
     ]
     # A server-side apply takes over the fields in that annotation without a conflict.
     has_annotation = not deploy_tool.keeps_releases and LAST_APPLIED in item.metadata.annotations
-    foreign = [each for each in entries if not (has_annotation and each[0].manager == _CLIENT_SIDE)]
+    foreign = [each for each in entries if not (has_annotation and each[0].manager == CLIENT_SIDE)]
     if applying and not (deploy_tool.keeps_releases and _updated_last(original, deploy_tool)):
         entry, owned = max(applying, key=lambda each: "f:selector" in each[1])
         others = union(spec for other, spec in foreign if other is not entry)
@@ -107,9 +132,9 @@ def field_owners(item: Object, snapshot: Snapshot) -> FieldOwners:
 def _kubectl_went_server_side(entries: Iterable[tuple[_Entry, Fields]]) -> bool:
     """Return whether kubectl's last apply was server-side. It keeps the last-applied annotation."""
     applies = [
-        (entry.time or "", entry.manager == _CLIENT_SIDE)
+        (entry.time or "", entry.manager == CLIENT_SIDE)
         for entry, spec in entries
-        if entry.manager == _CLIENT_SIDE
+        if entry.manager == CLIENT_SIDE
         or ((entry.manager, entry.operation) == ("kubectl", "Apply") and "f:selector" in spec)
     ]
     return bool(applies) and not max(applies)[1]
@@ -135,7 +160,11 @@ def _entries(original: dict[str, Any]) -> Iterator[_Entry]:
 
 def _last_applied(item: Object) -> Fields | None:
     last = decode_annotation(item, LAST_APPLIED, dict)
-    return None if last is None else union([fields_of(last.get("spec"))])
+    if last is None:
+        return None
+    kind = BY_NAME.get(item.kind_name)
+    head = (kind.api_version, kind.kind) if kind else (last.get("apiVersion"), last.get("kind"))
+    return union([fields_of(last.get("spec"), schema_of(*map(str, head)).of("spec"))])
 
 
 def _saved_owners(item: Object) -> FieldOwners:
@@ -172,7 +201,7 @@ def _annotate(saved: Object, item: Object, source: Snapshot) -> Object:
 def with_deploy_tool(redacted: Object, item: Object, source: Snapshot) -> Object:
     """Annotate a redacted workload with the tool that applied its original, and nothing else."""
     try:
-        owners = field_owners(item, source)
+        owners = deployer_of(item, source)
     except RecursionError:
         return redacted
     tool = FieldOwners(owners.by, eks_add_on=owners.eks_add_on)

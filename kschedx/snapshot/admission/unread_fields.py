@@ -1,10 +1,12 @@
 """What simulations need to know of a workload's fields that kschedx's types lack."""
 
 from collections.abc import Iterator
+from functools import cache
 from typing import Any, Final, TypeVar
 
 from kschedx.api.meta import Object
 from kschedx.api.release import Release
+from kschedx.api.schema import rows_of
 from kschedx.api.workloads.revision import Revision
 from kschedx.base.words import few_names, printable
 from kschedx.snapshot.admission.pod_security import (
@@ -15,7 +17,6 @@ from kschedx.snapshot.admission.pod_security import (
     with_traits,
 )
 from kschedx.snapshot.admission.requirements import REQUIRES, requirements_in, requirements_of
-from kschedx.snapshot.admission.schema import fields_by_type
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import WITH_ORIGINAL
 from kschedx.snapshot.snapshot import Snapshot, with_annotation
@@ -46,6 +47,15 @@ def with_unread_fields(item: T, whole: Any) -> T:
     return item
 
 
+def with_edited_references(item: T, before: Any, after: Any) -> T:
+    """Follow an edit of the fields that a snapshot has only as annotations."""
+    if (account := account_in(item, after)) and account != account_in(item, before):
+        item = with_annotation(item, ACCOUNT, account)
+    if requirements_in(item, after) != requirements_in(item, before):
+        item = with_annotation(item, REQUIRES, "")  # it may have replaced any of the saved ones
+    return item
+
+
 def with_saved_fields(saved: Snapshot, source: Snapshot) -> Snapshot:
     """Give the workloads in `saved` those annotations, as `source` has or implies them."""
     annotated = []
@@ -70,8 +80,14 @@ def account_of(item: Object, snapshot: Snapshot) -> str | None:
     return item.metadata.annotations.get(ACCOUNT) or account_in(item, snapshot.original(item))
 
 
+@cache
+def _fields_of_crds() -> dict[str, dict[str, str]]:
+    rows = rows_of(__name__, "crd_fields.tsv")
+    return {name: dict(each.partition(":")[::2] for each in text.split()) for name, text in rows}
+
+
 def _unknown_fields(type_name: str, path: str, value: Any) -> Iterator[tuple[str, Any]]:
-    known = fields_by_type("crd_fields.tsv").get(type_name, {})
+    known = _fields_of_crds().get(type_name, {})
     for entry in value if isinstance(value, list) else (value,):
         for name, part in entry.items() if known and isinstance(entry, dict) else ():
             if name in known:

@@ -23,9 +23,10 @@ from kschedx.snapshot.events import with_relevant_events
 from kschedx.snapshot.files import tables
 from kschedx.snapshot.files.convert import WrongTypeError, convert, with_texts
 from kschedx.snapshot.files.limits import Limit
+from kschedx.snapshot.files.old_versions import to_current_version
 from kschedx.snapshot.kinds import Kind
 from kschedx.snapshot.managed_fields import SUMMARIES
-from kschedx.snapshot.other_objects import is_custom, reduced, without_unrelated
+from kschedx.snapshot.other_objects import is_custom, name_of_kind, reduced, without_unrelated
 from kschedx.snapshot.snapshot import (
     ASKED,
     COMPLETE,
@@ -41,6 +42,7 @@ from kschedx.snapshot.snapshot import (
     Snapshot,
     Source,
     T,
+    decoded,
     key_of,
 )
 
@@ -66,7 +68,7 @@ class SnapshotBuilder:
     If two objects have the same kind, namespace and name, the later one wins.
     """
 
-    _with_original: ClassVar[tuple[type[Object], ...]] = (*kinds.WITH_ORIGINAL, *kinds.MERGED)
+    _with_original: ClassVar[tuple[type[Object], ...]] = kinds.KEPT_WHOLE
 
     def __init__(self, namespace: str = DEFAULT_NAMESPACE) -> None:
         """Start with no objects. `namespace` is the default for objects without one."""
@@ -81,6 +83,7 @@ class SnapshotBuilder:
         self._cut_off: list[str] = []
         self._annotations: dict[str, str] = {}
         self._originals: dict[tuple[type[Object], str], Original] = {}
+        self._unread_objects: dict[tuple[str, str, str], Original] = {}
         self._numbers: dict[tuple[type[Object], str, str], Iterator[int]] = {}
         self._unplaced: set[tuple[type[Object], str]] = set()
         self._trimmed = False
@@ -90,6 +93,8 @@ class SnapshotBuilder:
         In a dump, unquoted YAML values in string fields are read as strings. For example, 1.10
         becomes "1.10".
         """
+        self.keeps_unread = False
+        """Whether to keep the objects of kinds that have no type, which only a write needs."""
         self.table_limit: Limit | None = None
         """Size limit for expanding a PodTable or NodeTable into objects.
 
@@ -110,8 +115,16 @@ class SnapshotBuilder:
 
     def add_other(self, api_version: str, kind: str, value: dict[str, Any], source: Source) -> None:
         """Keep the status of an object of a custom kind that kschedx has no type for."""
+        self._keep_unread(name_of_kind(api_version, kind), value)
         if not self._add_status(api_version, kind, value):
             self.skip(kind)
+
+    def _keep_unread(self, kind: str, original: Original) -> None:
+        """Keep an object that has no type, to compare a manifest with it."""
+        if self.keeps_unread and not self._trimmed:
+            metadata = value_at(decoded(original), "metadata")
+            namespace, name = (str(value_at(metadata, key) or "") for key in ("namespace", "name"))
+            self._unread_objects[kind, namespace, name] = original
 
     def _add_status(self, api_version: str, kind: str, value: dict[str, Any]) -> bool:
         item = reduced(api_version, kind, value) if is_custom(api_version) else None
@@ -148,6 +161,9 @@ class SnapshotBuilder:
         metadata = item.metadata
         if kind.only and metadata.name not in kind.only:
             self.skip(kind.name)
+            self._keep_unread(
+                kind.name, original if isinstance(original, dict) else bytes(original)
+            )
             self._other_config_maps.add(f"{metadata.namespace or self._namespace}/{metadata.name}")
             return
         metadata = self._named(kind, metadata, source)
@@ -245,21 +261,24 @@ class SnapshotBuilder:
         return True
 
     def add_value(
-        self, kind: Kind, value: Any, source: Source, *, as_written: bool = False
+        self, kind: Kind, value: Any, source: Source, version: str = "", *, as_written: bool = False
     ) -> None:
         """Convert decoded JSON or YAML to an object, and add it to the snapshot.
 
-        With `as_written`, an unquoted value such as 1.10 keeps its spelling in a string field (see
-        `with_texts`). Raises KschedxError if a value has the wrong type.
+        `version` is its API version, if that may be an old one. With `as_written`, an unquoted
+        value such as 1.10 keeps its spelling in a string field (see `with_texts`).
+        Raises KschedxError if a value has the wrong type.
         """
         metadata = value.get("metadata") if isinstance(value, dict) else None
         name = metadata.get("name") if isinstance(metadata, dict) else None
         if kind.only and name not in kind.only:
             self.skip(kind.name)
             if isinstance(metadata, dict):
+                self._keep_unread(kind.name, value)
                 namespace = metadata.get("namespace") or self._namespace
                 self._other_config_maps.add(f"{namespace}/{name}")
             return
+        value = to_current_version(version, kind.kind, value)
         if as_written:
             if kind.type not in self._with_original:  # those are kept as plain values, too
                 with suppress(ValidationError):
@@ -321,6 +340,7 @@ class SnapshotBuilder:
             other_config_maps=frozenset(self._other_config_maps),
             sources=self._sources,
             originals=self._originals,
+            unread_objects=self._unread_objects,
             read_in=self.namespaces(),
         )
         read, unrelated = without_unrelated(with_relevant_events(read))

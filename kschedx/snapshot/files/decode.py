@@ -39,7 +39,7 @@ from kschedx.snapshot.files.convert import LongNumber, as_kubectl_reads, was_sto
 from kschedx.snapshot.files.fences import fenced_data
 from kschedx.snapshot.files.limits import BYTES_PER_VALUE, DEFAULT_MAX_BYTES
 from kschedx.snapshot.files.mistakes import MISTAKES
-from kschedx.snapshot.files.old_versions import is_old, to_current_version
+from kschedx.snapshot.files.old_versions import is_old
 from kschedx.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
 from kschedx.snapshot.files.sources import EXAMPLE, STDIN, Document
 from kschedx.snapshot.kinds import READ_TWICE, Kind, kind_of
@@ -298,11 +298,14 @@ def _part_decoder(
 ) -> Callable[[memoryview], Iterable[_ListItem]]:
     typed = _item_decoder(implied)
 
+    def needs_text(kind: Kind) -> bool:
+        return kind.type in READ_TWICE or (builder.keeps_unread and bool(kind.only))
+
     def decode(part: memoryview) -> Iterable[_ListItem]:
         version, name = _item_type(part, 1)
         kind = kind_of(version, name)
         is_plain = name == "Node" and re.search(b"managedFields", part) is None
-        if kind is not None and (is_plain or kind.type not in READ_TWICE) and not is_old(version):
+        if kind is not None and (is_plain or not needs_text(kind)) and not is_old(version):
             with suppress(msgspec.ValidationError):  # items of several kinds, or a null
                 objects = _uniform_list_decoder(kind.type, version, name)(part)
                 return zip(repeat(kind), objects, repeat(b""))
@@ -312,7 +315,7 @@ def _part_decoder(
         found = typed(raw)
         if found is None:
             return bytes(raw)
-        return (*found, bytes(raw) if found[0].type in READ_TWICE else b"")
+        return (*found, bytes(raw) if needs_text(found[0]) else b"")
 
     return decode
 
@@ -556,9 +559,7 @@ class _Values:
             dumped = self._as_written and (depth > 0 or was_stored(value))
             if self._as_written and not dumped:
                 value = as_kubectl_reads(value)
-            self._builder.add_value(
-                known, to_current_version(api_version, kind, value), source, as_written=dumped
-            )
+            self._builder.add_value(known, value, source, api_version, as_written=dumped)
         elif depth == 0 and kind == "Status" and api_version == "v1":
             reason = next(
                 (value[k] for k in ("message", "reason") if value.get(k)), "no reason given"

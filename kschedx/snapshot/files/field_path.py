@@ -15,10 +15,10 @@ class Where(Record):
     value: str
 
 
-FieldPath = tuple[str | Where, ...]
+FieldPath = tuple[str | int | Where, ...]
 """The keys that lead to a manifest field, such as ("spec", "containers", "image").
 
-Lists need no index: the first item that has the remaining keys is used.
+A list needs no index: without one, the first item that has the remaining keys is used.
 """
 
 

@@ -129,8 +129,15 @@ class ManifestText:
         self._documents: dict[int, tuple[_Node, ...]] = {}
         self._by_name: dict[int, dict[str | None, list[_Node]]] = {}
 
-    def find(
-        self, kind: str, namespace: str, name: str, line: int, path: FieldPath
+    def find(  # noqa: PLR0913 - four name the object
+        self,
+        kind: str,
+        namespace: str,
+        name: str,
+        line: int,
+        path: FieldPath,
+        *,
+        hides_value: bool = False,
     ) -> ManifestField | None:
         """Return a field of the object that begins on `line`, or None if it has no such field."""
         try:
@@ -150,7 +157,7 @@ class ManifestText:
             found = next(_follow(item, path, _Match()), None) if item is not None else None
         except (yaml.YAMLError, RecursionError):
             return None
-        return None if found is None else self._excerpt(*found, template)
+        return None if found is None else self._excerpt(*found, template, hides_value=hides_value)
 
     @cached_property
     def _json(self) -> tuple[_Node, ...]:
@@ -204,7 +211,9 @@ class ManifestText:
     def _line_of(self, offset: int) -> int:
         return bisect_right(self._line_starts, offset)
 
-    def _excerpt(self, match: _Match, value: _Node, template: str) -> ManifestField:
+    def _excerpt(
+        self, match: _Match, value: _Node, template: str, *, hides_value: bool
+    ) -> ManifestField:
         *above, key = match.keys
         number = self._line_of(key.start)
         line = self._lines(number - 1, number).rstrip()
@@ -212,7 +221,8 @@ class ManifestText:
         start, end = key.start - offset, key.end - offset
         # The offsets of an alias are those of its anchor.
         is_in_place = key.end < value.start and not self._text[key.end : value.start].strip(": \t")
-        if is_in_place and value.scalar is not None and value.end - offset <= len(line):
+        scalar = None if hides_value else value.scalar
+        if is_in_place and scalar is not None and value.end - offset <= len(line):
             end = value.end - offset
         elif line[end : end + 1] == ":":
             end += 1
@@ -227,7 +237,7 @@ class ManifestText:
             text, after = text[:_MAX_PART], "..."
         place = Source(self._name, number, start + 1)
         path = "".join(f".{s}" if isinstance(s, str) else f"[{s}]" for s in match.address)
-        excerpt = before, text, after, number, value.scalar or ""
+        excerpt = before, text, after, number, scalar or ""
         return ManifestField(path.lstrip("."), place, template, *excerpt, match.address)
 
 
@@ -248,11 +258,14 @@ def _follow(node: _Node, path: FieldPath, match: _Match) -> Iterator[tuple[_Matc
     if not path:
         yield match, node
     elif node.items:
+        has_index = isinstance(path[0], int)
         for index, item in enumerate(node.items):
-            yield from _follow(item, path, _Match((*match.address, index), match.keys))
+            if not has_index or index == path[0]:
+                rest = path[1:] if has_index else path
+                yield from _follow(item, rest, _Match((*match.address, index), match.keys))
     elif isinstance(step := path[0], Where):
         if node.get(*step.path) == step.value:
             yield from _follow(node, path[1:], match)
-    elif step in node.entries:
+    elif isinstance(step, str) and step in node.entries:
         key, value = node.entries[step]
         yield from _follow(value, path[1:], _Match((*match.address, step), (*match.keys, key)))

@@ -67,7 +67,9 @@ class HookRules(Record):
 
     def events(self, item: Object) -> tuple[str, ...]:
         """Return the events that trigger the hook; empty if the object is not a hook."""
-        return words_of(item, self._annotation(item))
+        key = self._annotation(item)
+        words = words_of(item, key)
+        return tuple(map(str.lower, words)) if key == HELM_HOOK else words
 
     def _annotation(self, item: Object) -> str:
         return next((key for key in self.deploy_tool.hooks if key in item.metadata.annotations), "")

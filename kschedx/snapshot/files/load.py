@@ -1,27 +1,18 @@
-"""Loading of a Snapshot from files: `-f`, `--with` and `--without`, then defaults and admission."""
+"""Loading of a Snapshot from files, and then the defaults and the admission of its objects."""
 
 from collections.abc import Sequence
 from typing import Final
 
-from kschedx.api.meta import DEFAULT_NAMESPACE, Object
-from kschedx.api.node import Node
+from kschedx.api.meta import DEFAULT_NAMESPACE
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release
-from kschedx.api.workloads.daemonset import DaemonSet
-from kschedx.api.workloads.deployment import Deployment
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
-from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.snapshot.admission.admit import with_admission
 from kschedx.snapshot.admission.defaults import with_defaults
-from kschedx.snapshot.bare_names import full_name
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES, Limit
 from kschedx.snapshot.files.sources import Document, OnRead, documents
 from kschedx.snapshot.snapshot import Snapshot
-
-ObjectName = tuple[type[Object], str]
-"""An object's type and its key in a Snapshot."""
 
 _MAX_NOTES: Final = 10
 
@@ -34,6 +25,7 @@ def read_files(  # noqa: PLR0913 - each is an option
     added_to: str | None = None,
     namespace: str | None = None,
     on_read: OnRead = lambda _: None,
+    keeps_unread: bool = False,
 ) -> Snapshot:
     """Read the objects in files into a Snapshot, without defaults or admission.
 
@@ -43,7 +35,8 @@ def read_files(  # noqa: PLR0913 - each is an option
 
     Pass `added_to` if the files only add objects to another snapshot. Its value is the namespace
     for objects that have none. Notes about missing objects are then left out.
-    `namespace` is that of pasted text which names none.
+    `namespace` is that of pasted text which names none. With `keeps_unread`, the objects of other
+    kinds are kept too.
 
     Raises KschedxError if there is no object to read.
     """
@@ -53,7 +46,7 @@ def read_files(  # noqa: PLR0913 - each is an option
     from kschedx.snapshot.files.pasted_text import Reader
 
     builder = SnapshotBuilder(added_to or DEFAULT_NAMESPACE)
-    builder.reads_dumps = added_to is None
+    builder.reads_dumps, builder.keeps_unread = added_to is None, keeps_unread
     reader = Reader(builder, added_to or namespace or DEFAULT_NAMESPACE, max_bytes)
     for source in sources:
         builder.table_limit = Limit(max_bytes)
@@ -77,74 +70,6 @@ def read_files(  # noqa: PLR0913 - each is an option
     on_pods = coverage.missing_pods(read, builder.listed_in(Pod))
     lacks = filter(None, (coverage.missing_nodes(read), on_pods, coverage.missing_node_pools(read)))
     return replace(read, notes=(*lacks, *read.notes), lacks_pods=bool(on_pods) or read.lacks_pods)
-
-
-def apply_what_if(  # noqa: PLR0913 - each is an option
-    snapshot: Snapshot,
-    with_sources: Sequence[str | Document] = (),
-    without: Sequence[ObjectName] = (),
-    max_bytes: int = DEFAULT_MAX_BYTES,
-    on_read: OnRead = lambda _: None,
-    *,
-    namespace: str = DEFAULT_NAMESPACE,
-) -> Snapshot:
-    """Return the snapshot with objects added and removed, as `--with` and `--without` ask.
-
-    `with_sources` are the files to add, and `without` names the objects to remove. Call this before
-    applying server defaults, so that the added objects get them too. Raises KschedxError if an
-    object to remove does not exist.
-    """
-    if with_sources:
-        added = read_files(with_sources, max_bytes=max_bytes, added_to=namespace, on_read=on_read)
-        _require_templates(added)
-        snapshot = replace(
-            snapshot.with_objects(
-                _over(snapshot, o) for items in added.objects.values() for o in items.values()
-            ),
-            notes=(*snapshot.notes, *added.notes),
-            minor_notes=snapshot.minor_notes | added.minor_notes,
-            warnings=(*snapshot.warnings, *added.warnings),
-            sources={**snapshot.sources, **added.sources},
-            unknown={k: v for k, v in snapshot.unknown.items() if k not in added.sources}
-            | dict(added.unknown),
-            originals={
-                **{k: v for k, v in snapshot.originals.items() if k not in added.sources},
-                **added.originals,
-            },
-        )
-    for kind, key in without:
-        if snapshot.get(kind, key) is None:
-            similar = closest_names(key, snapshot.all(kind), 1)
-            similar = [full_name(snapshot.all(kind)[each]) for each in similar]
-            raise KschedxError(
-                "no-such-object",
-                f"cannot remove {kind.kind_name} {key}: not found",
-                hint=did_you_mean(similar) or None,
-            )
-        snapshot = snapshot.without_object(kind, key)
-    return replace(
-        snapshot, has_what_if_changes=snapshot.has_what_if_changes or bool(with_sources or without)
-    )
-
-
-def _require_templates(added: Snapshot) -> None:
-    """Raise KschedxError for a patch, whose empty pods would fit anywhere."""
-    for kind in (Deployment, StatefulSet, DaemonSet):
-        for key, item in added.all(kind).items():
-            if not item.template.spec.containers:
-                raise KschedxError(
-                    "incomplete-manifest",
-                    f"{added.sources[kind, key]}: {kind.kind_name} {key} has no containers",
-                    hint="--with replaces the whole object, so give all of it",
-                )
-
-
-def _over(snapshot: Snapshot, item: Object) -> Object:
-    """Return the object that replaces a stored one. A Node without a status keeps its own."""
-    stored = snapshot.get(Node, item.name) if isinstance(item, Node) else None
-    if isinstance(item, Node) and stored is not None and item.status == Node().status:
-        return replace(item, status=stored.status)
-    return item
 
 
 def apply_server_defaults(snapshot: Snapshot, server: Release) -> Snapshot:

@@ -32,11 +32,12 @@ from kschedx.ecosystem.deploy_tools import ARGO_CD_HOOK
 from kschedx.snapshot.admission.unread_fields import with_unknown_fields, with_unread_fields
 from kschedx.snapshot.custom_resources import CustomResource
 from kschedx.snapshot.files.builder import SnapshotBuilder
-from kschedx.snapshot.files.built_in import BuiltInManifest
 from kschedx.snapshot.files.convert import WrongTypeError
 from kschedx.snapshot.files.decode import read_document
 from kschedx.snapshot.files.hooks import Hook, HookRules
 from kschedx.snapshot.files.limits import DEFAULT_MAX_BYTES
+from kschedx.snapshot.files.manifest import Manifest, ManifestKey
+from kschedx.snapshot.files.old_versions import is_old
 from kschedx.snapshot.files.other_resources import OtherResource, ReplicaRange
 from kschedx.snapshot.files.sources import STDIN_NAME, Document, IsExcluded, OnRead, documents
 from kschedx.snapshot.files.unrendered import (
@@ -53,9 +54,6 @@ from kschedx.snapshot.snapshot import Original, Snapshot, Source, decoded, key_o
 
 if TYPE_CHECKING:
     from kschedx.api.volcano import VolcanoJob
-
-ManifestKey = tuple[str, str, str]
-"""The kind, namespace and name of an object."""
 
 
 class Unread(Record):
@@ -78,6 +76,8 @@ class Deployer(Record):
     """Whether it may order its objects by the sync waves of Argo CD."""
     creates_namespace: bool = True
     """Whether it may create a namespace that is missing."""
+    is_server_side: bool = False
+    """Whether it is known to apply server-side."""
     kept_fields: tuple[str, ...] = ()
     """The fields that it leaves as the cluster has them, such as "spec.replicas"."""
 
@@ -93,23 +93,39 @@ class ManifestBuilder(SnapshotBuilder):
         self.patches: list[Unread] = []
         self.accounts: list[ServiceAccount] = []
         self.custom: dict[tuple[str, ...], OtherResource] = {}
-        self.built_in: dict[tuple[str, str, str], BuiltInManifest] = {}
+        self.documents: dict[ManifestKey, Manifest] = {}
+        self.keeps_malformed = False
+        """Whether an object with a value of a wrong type is kept for the API server to refuse."""
+        self.has_malformed = False
 
-    def _add_built_in(self, api_version: str, kind: str, value: Any, source: Source) -> None:
-        if isinstance(value, dict) and not is_custom(api_version):
-            built_in = BuiltInManifest.of(api_version, kind, value, source, self._namespace)
-            if built_in.item.name:
-                self.built_in[kind, built_in.item.namespace, built_in.item.name] = built_in
+    def _add_document(
+        self, api_version: str, kind: str, value: Any, source: Source, name: str = ""
+    ) -> None:
+        manifest = Manifest.of(api_version, kind, value or {}, source, self._namespace)
+        if name:  # it may be generated
+            metadata = replace(manifest.item.metadata, name=name)
+            manifest = replace(manifest, item=replace(manifest.item, metadata=metadata))
+        if manifest.item.name:
+            self.documents[manifest.key] = manifest
 
     def add_value(
-        self, kind: Kind, value: Any, source: Source, *, as_written: bool = False
+        self, kind: Kind, value: Any, source: Source, version: str = "", *, as_written: bool = False
     ) -> None:
-        if kind.only:  # most of these never get to `add`
-            self._add_built_in(kind.api_version, kind.kind, value, source)
-        super().add_value(kind, value, source, as_written=as_written)
+        try:
+            super().add_value(kind, value, source, version, as_written=as_written)
+        except KschedxError as error:
+            is_malformed = isinstance(error.__cause__, WrongTypeError)
+            is_kept = self.keeps_malformed and text_at(value, "metadata.name")
+            if not (is_malformed and is_kept) or VARIABLE.search(str(value)):
+                raise
+            self.has_malformed = True
+        else:
+            if not (kind.only or is_old(version)):
+                return  # `add` has kept it as it is written
+        self._add_document(version or kind.api_version, kind.kind, value, source)
 
     def add_other(self, api_version: str, kind: str, value: dict[str, Any], source: Source) -> None:
-        self._add_built_in(api_version, kind, value, source)
+        self._add_document(api_version, kind, value, source)
         item = OtherResource.of(api_version, kind, value, source, self._namespace)
         if item is not None and (item.makes_pods or item.replica_range is not None):
             self.custom[item.group, kind, item.namespace, item.name] = item
@@ -131,14 +147,6 @@ class ManifestBuilder(SnapshotBuilder):
         # The items of a typed list have neither a kind nor a version.
         if not version and not (text_at(whole, "kind") and _pod_spec(item)):
             version = kind.api_version
-        self._add_built_in(version, kind.kind, whole, source)
-        if isinstance(item, ServiceAccount):  # only its name matters, even if it is a hook
-            self.accounts.append(ServiceAccount.named(item.name, item.namespace or self._namespace))
-        if isinstance(
-            item, ServiceAccount | ValidatingWebhookConfiguration | MutatingWebhookConfiguration
-        ):
-            self.skip(kind.name)
-            return
         spec = _pod_spec(item)
         if spec is not None:
             _refuse_template(item, source)
@@ -147,6 +155,15 @@ class ManifestBuilder(SnapshotBuilder):
                 self._add_patch(item, missing, source)
                 return
             item = with_unread_fields(item, whole)
+        item = replace(item, metadata=self._named(kind, item.metadata, source))
+        self._add_document(version, kind.kind, whole, source, item.name)
+        if isinstance(item, ServiceAccount):  # only its name matters, even if it is a hook
+            self.accounts.append(ServiceAccount.named(item.name, item.namespace or self._namespace))
+        if isinstance(
+            item, ServiceAccount | ValidatingWebhookConfiguration | MutatingWebhookConfiguration
+        ):
+            self.skip(kind.name)
+            return
         if kind.custom:
             item = with_unknown_fields(item, whole)
         super().add(kind, _strip_server_fields(item), source, original)
@@ -258,20 +275,22 @@ class Manifests(Record, dict=True):
     None if `stdin_as` is not set.
     """
     service_accounts: tuple[ServiceAccount, ...] = ()
-    built_in: Mapping[tuple[str, str, str], BuiltInManifest] = field(default_factory=dict)
-    """The objects of all built-in kinds, by kind, namespace and name."""
+    documents: Mapping[ManifestKey, Manifest] = field(default_factory=dict)
+    """The objects of all kinds with all their fields, in their order."""
+    has_malformed: bool = False
+    """Whether one of those could not be read into its type, and so is not in `written`."""
     deployers: Mapping[ManifestKey, Deployer] = field(default_factory=dict)
     """For the objects that kschedx has rendered, what deploys them."""
 
     def deployer(self, key: ManifestKey) -> Deployer:
         """Return what deploys an object. Plain files are taken to be deployed by folder."""
         known = self.deployers.get((key[0].partition(".")[0], *key[1:]))
-        manifest = self.built_in.get(key)
+        manifest = self.documents.get(key)
         return known or Deployer(manifest.source.file.rpartition("/")[0] if manifest else "")
 
     def wave(self, key: ManifestKey) -> tuple[int, int]:
         """Return the phase and the sync wave of an object; (0, 0) unless Argo CD may deploy it."""
-        manifest, rules = self.built_in.get(key), self.hook_rules
+        manifest, rules = self.documents.get(key), self.hook_rules
         if manifest is None or ARGO_CD_HOOK not in rules.deploy_tool.hooks:
             return 0, 0
         has_waves = self.deployer(key).has_waves
@@ -331,7 +350,7 @@ class Manifests(Record, dict=True):
         objects = (item for items in self.objects.objects.values() for item in items.values())
         due = any(not cron.spec.suspend for cron in self.cron_jobs)
         due |= any(QUEUE_LABEL in item.labels for item in self.custom)
-        return not (due or self.hooks) and not any(
+        return not (due or self.hooks or self.has_malformed) and not any(
             isinstance(
                 item, (Workload, Pod, PodDisruptionBudget, VOLCANO_JOB.if_loaded, CustomResource)
             )
@@ -349,10 +368,10 @@ class Manifests(Record, dict=True):
 
         sources = {key: move_source(source) for key, source in self.written.sources.items()}
         custom = tuple(replace(item, source=move_source(item.source)) for item in self.custom)
-        built_in = {k: replace(v, source=move_source(v.source)) for k, v in self.built_in.items()}
+        moved = {k: replace(v, source=move_source(v.source)) for k, v in self.documents.items()}
         written = replace(self.written, sources=sources)
         return replace(
-            self, written=written, custom=custom, built_in=built_in, stdin_as=file, as_read=self
+            self, written=written, custom=custom, documents=moved, stdin_as=file, as_read=self
         )
 
     def new_volcano_jobs(self, cluster: Snapshot) -> list[VolcanoJob]:
@@ -404,6 +423,7 @@ def manifests_of(
     rendered: Sequence[Document] = (),
     *,
     skip_others: bool = False,
+    keeps_malformed: bool = False,
 ) -> Manifests:
     """Read the manifests in documents. `namespace` is the default for objects without one.
 
@@ -411,7 +431,8 @@ def manifests_of(
     under the name of the file that it was rendered from.
 
     Raises KschedxError, with the location, for unreadable input, unrendered templates and patches.
-    With `skip_others`, patches and files that are not plain manifests are skipped instead.
+    With `skip_others`, patches and files that are not plain manifests are skipped instead. With
+    `keeps_malformed`, an object with a value of a wrong type is only among the `documents`.
     """
     plain, others, unread = list[Document](), list[Document](), list[Unread]()
     for document in found:
@@ -422,7 +443,9 @@ def manifests_of(
             (plain if _is_plain(discovered) else others).append(discovered)
         else:
             (others if _is_foreign(document) else plain).append(document)
-    manifests = _read(plain, namespace, rendered, skips_patches=skip_others)
+    manifests = _read(
+        plain, namespace, rendered, skips_patches=skip_others, keeps_malformed=keeps_malformed
+    )
     note = (
         f"skipped files that are not plain manifests: {join_names([each.name for each in others])}"
     )
@@ -502,8 +525,10 @@ def _read(
     rendered: Sequence[Document] = (),
     *,
     skips_patches: bool = False,
+    keeps_malformed: bool = False,
 ) -> Manifests:
     builder = ManifestBuilder(namespace or DEFAULT_NAMESPACE, skips_patches=skips_patches)
+    builder.keeps_malformed = keeps_malformed
     plain, unrendered = split(found)
     for document in plain:
         try:
@@ -513,7 +538,13 @@ def _read(
                 raise
             files = [candidate for candidate in plain if _needs_variables(candidate)]
             rest = (candidate for candidate in plain if candidate not in files)
-            read = _read(rest, namespace, rendered, skips_patches=skips_patches)
+            read = _read(
+                rest,
+                namespace,
+                rendered,
+                skips_patches=skips_patches,
+                keeps_malformed=keeps_malformed,
+            )
             sources = (Source(skipped.name, 1, 1) for skipped in files)
             more = (Unrendered(WITH_VARIABLES, source.file, source) for source in sources)
             return replace(read, unrendered=(*unrendered, *more))
@@ -531,5 +562,6 @@ def _read(
         texts={document.name: document.content for document in plain},
         rendered={name: b"\n".join(parts) for name, parts in by_file.items()},
         service_accounts=tuple(builder.accounts),
-        built_in=builder.built_in,
+        documents=builder.documents,
+        has_malformed=builder.has_malformed,
     )

@@ -216,7 +216,7 @@ class Lister:
         self._round_trip = math.inf
         self.served: discovery.Discovery | None = None
         self.originals: dict[tuple[type[Object], str], Original] = {}
-        """The listed workloads with all their fields, for `Snapshot.originals`."""
+        """The listed objects with all their fields, for `Snapshot.originals`."""
 
     @property
     def connections(self) -> int:
@@ -421,7 +421,7 @@ class Lister:
         items = page.items
         if kind.type in SUMMARIES:
             items = tuple(map(SUMMARIES[kind.type], items, _raw_page(body).items))
-        elif kind.type in (*kinds.WITH_ORIGINAL, *kinds.MERGED):
+        if kind.type in kinds.KEPT_WHOLE:
             for key, item, raw in zip(keys, items, _raw_page(body).items, strict=True):
                 if kinds.keeps_original(item):
                     self.originals[kind.type, key] = bytes(raw)

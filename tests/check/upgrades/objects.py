@@ -2,7 +2,8 @@
 
 import json
 
-from kschedx.snapshot.admission.merge import fields_of
+from kschedx.api.schema import schema_of
+from kschedx.snapshot.admission.field_sets import fields_of
 from tests.check.sets import document, running, workload
 
 HELM = {"annotations": {"meta.helm.sh/release-name": "shop"}}
@@ -29,11 +30,16 @@ def value(manifest: str) -> dict:
     return json.loads(manifest.removeprefix("---\n"))
 
 
+def spec_fields(spec: dict) -> dict:
+    """The spec of a workload as managedFields state it."""
+    return fields_of({"spec": spec}, schema_of("apps/v1", "Deployment"))
+
+
 def managed(manifest: str, manager: str, operation: str, *others: dict) -> dict:
     """The metadata of an object that this manager wrote; `others`: parts of the spec."""
     specs = [(manager, operation, value(manifest)["spec"]), *(("x", "Update", o) for o in others)]
     entries = [
-        {"manager": name, "operation": how, "fieldsV1": {"f:spec": fields_of(spec)}}
+        {"manager": name, "operation": how, "fieldsV1": spec_fields(spec)}
         for name, how, spec in specs
     ]
     return {"managedFields": entries}
@@ -57,7 +63,7 @@ def stored(manifest: str, *metadata: dict) -> str:
 
 def hpa(minimum=1, maximum=20, target="db", kind="StatefulSet", **metadata) -> str:
     spec = {"minReplicas": minimum, "maxReplicas": maximum}
-    spec["scaleTargetRef"] = {"kind": kind, "name": target}
+    spec["scaleTargetRef"] = {"apiVersion": "apps/v1", "kind": kind, "name": target}
     metadata = {"name": "db", "namespace": "prod", **metadata}
     return document("autoscaling/v2", "HorizontalPodAutoscaler", metadata, spec=spec)
 

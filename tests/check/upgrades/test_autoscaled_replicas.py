@@ -8,10 +8,9 @@ import pytest
 
 from kschedx.cli.main import run
 from kschedx.snapshot.admission.field_owners import LAST_APPLIED
-from kschedx.snapshot.admission.merge import fields_of
 from tests.check.sets import document, running, workload
 from tests.check.upgrades import objects
-from tests.check.upgrades.objects import FLUX, HELM, argo_cd, value
+from tests.check.upgrades.objects import FLUX, HELM, argo_cd, spec_fields, value
 
 pytestmark = pytest.mark.sampled
 
@@ -48,7 +47,7 @@ def at(replicas, *marks, cpu="500m", **more):
 def written_by(*writers):
     """managedFields after the HPA has scaled. Each writer is (manager, operation, spec)."""
     entries = [
-        {"manager": name, "operation": how, "fieldsV1": {"f:spec": fields_of(spec)}}
+        {"manager": name, "operation": how, "fieldsV1": spec_fields(spec)}
         | {"time": f"2026-01-01T00:00:0{second}Z"}
         for second, (name, how, spec) in enumerate(
             (*writers, ("kube-controller-manager", "Update", {"replicas": 6}))

@@ -31,6 +31,7 @@ def test_verdicts_are_those_of_the_api_server(side, view, tmp_path):
 
 def claim(size, **status):
     spec = {"storageClassName": "disk", "resources": {"requests": {"storage": size}}}
+    spec["accessModes"] = ["ReadWriteOnce"]
     metadata = {"name": "data", "namespace": "prod"}
     return document("v1", "PersistentVolumeClaim", metadata, spec=spec, status=status)
 

@@ -8,7 +8,8 @@ from pathlib import Path
 import pytest
 
 from kschedx.api.release import NEWEST, OLDEST
-from kschedx.snapshot.admission.update_rules import served_kinds, update_rules
+from kschedx.api.served_kinds import served_kinds
+from kschedx.apiserver.update_rules import update_rules
 from tests.case_files import FIXTURES
 from tests.check.sets import document, manifests, workload
 from tests.check.upgrades.objects import db
@@ -195,13 +196,13 @@ def test_every_supported_release_is_recorded(minor):
     assert update_rules("Deployment.apps", minor).refused[""]["spec", "selector"] == ["all"]
 
 
-def test_data_of_a_secret_is_not_among_the_compared_fields():
+def test_data_of_a_secret_is_not_in_the_text_of_a_manifest():
     last = {"annotations": {"kubectl.kubernetes.io/last-applied-configuration": "hunter2"}}
     written = manifests(
         item("v1", "Secret", last, data={"a": "hunter2"}, stringData={"b": "hunter2"})
     )
 
-    [kept] = written.built_in.values()
+    [kept] = written.documents.values()
     assert "hunter2" not in repr(kept)
 
 

@@ -9,7 +9,8 @@ from tempfile import TemporaryDirectory
 from types import SimpleNamespace
 
 from kschedx.base.errors import KschedxError
-from kschedx.deploy.commands import Answered, Command, Runner
+from kschedx.deploy.commands import Command, Report, Runner
+from kschedx.deploy.request import Request
 from kschedx.deploy.shell import Line
 from kschedx.deploy.shell.interpreter import Interpreter
 from kschedx.deploy.shell.problems import Problems
@@ -80,12 +81,16 @@ class _Recorder(Runner):
     def commands(self, line: Line, repetition: int) -> list[Command]:
         self._line = line
         refusals = ["it fails"] if "".join(line.words[1:2]).startswith("fail") else []
-        return [Answered(line=line.number, verb="", without_effect="any", refusals=refusals)]
+        return [
+            Report(
+                line=line.number, verb="", without_effect="any", request=Request(refusals=refusals)
+            )
+        ]
 
-    def run(self, command: Answered) -> bool:
+    def run(self, command: Report) -> bool:
         if not self.has_stopped:
             self.lines.append(self._line)
-        return not command.refusals
+        return not command.request.refusals
 
     def refuse(self, line: int, error: KschedxError) -> None:
         raise error

@@ -17,7 +17,8 @@ import tempfile
 from collections import Counter
 from pathlib import Path
 
-from kschedx.snapshot.admission.update_rules import SERVED, UPDATES
+from kschedx.api.served_kinds import SERVED
+from kschedx.apiserver.update_rules import UPDATES
 from tests.judges.updates import compare, record, ways_out
 from tests.judges.updates.server import api_server, minor_of, served
 
@@ -27,6 +28,7 @@ _ALL_APIS = (
     # These two delay the start.
     "--feature-gates=StorageVersionAPI=false,UnknownVersionInteroperabilityProxy=false",
 )
+_PACKAGE = Path(__file__).parents[3] / "kschedx"
 MAX_MISSED = 0.01
 
 
@@ -34,10 +36,14 @@ def record_release(binaries: str, emulated: str = "") -> int:
     options = [f"--emulated-version={emulated}"] if emulated else []
     with api_server(Path(binaries), [*options, *_ALL_APIS]) as plane:
         minor = minor_of(plane.api)
-        record.write(SERVED, minor, list(record.discovery(plane.api)))
+        record.write(_PACKAGE / "api" / SERVED, minor, list(record.discovery(plane.api)))
     with api_server(Path(binaries), options) as plane:
         walks = [record.Walk(kind) for kind in served(plane.api)]
-    record.write(UPDATES, minor, [row for walk in walks for row in record.rows_of(walk)])
+    record.write(
+        _PACKAGE / "apiserver" / UPDATES,
+        minor,
+        [row for walk in walks for row in record.rows_of(walk)],
+    )
     fields = sum(sum(walk.tried.values()) for walk in walks)
     updates = sum(len(walk.probes) for walk in walks)
     print(f"1.{minor}: {len(walks)} kinds, {fields} fields, {updates} updates")

@@ -12,8 +12,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Final
 
+from kschedx.apiserver.update_rules import ANY
 from kschedx.cli.main import run
-from kschedx.snapshot.admission.update_rules import ANY
 from kschedx.snapshot.custom_resources import value_at
 from tests.check.sets import node
 from tests.judges.live.control_plane import ControlPlane, Raw

@@ -9,8 +9,8 @@ from itertools import permutations
 from pathlib import Path as FilePath
 from typing import Any, Final, NamedTuple
 
-from kschedx.snapshot.admission import update_rules as tables
-from kschedx.snapshot.admission.update_rules import ALL, ANY, Path, UpdateRules
+from kschedx.apiserver.differences import Path
+from kschedx.apiserver.update_rules import ALL, ANY, UpdateRules, changes, is_in_state
 from tests.judges.live.control_plane import MERGE, Api, Raw
 from tests.judges.updates.fields import Field
 from tests.judges.updates.server import ServedKind, resources_of
@@ -124,7 +124,7 @@ def merge_patch(old: Any, new: Any) -> Any:
 
 
 def state_of(body: Raw, kind: ServedKind) -> str:
-    return next((state for state in kind.states if tables.is_in_state(body, state)), "")
+    return next((state for state in kind.states if is_in_state(body, state)), "")
 
 
 def _stored_form(walk: Walk) -> tuple[UpdateRules, set[Path]]:
@@ -197,7 +197,7 @@ def _actions(old: Raw, new: Raw, maps: set[Path]) -> set[tuple[Path, str]]:
         found.add((general, action))
         return False
 
-    assert not list(tables.changes(old, new, note))
+    assert not list(changes(old, new, note))
     return found
 
 
@@ -237,9 +237,8 @@ def discovery(api: Api) -> Iterator[Row]:
             yield version, resource["kind"], "Namespaced" if resource["namespaced"] else "Cluster"
 
 
-def write(table: str, minor: int, rows: Sequence[Row]) -> None:
+def write(file: FilePath, minor: int, rows: Sequence[Row]) -> None:
     """Replace the rows of one release in a table of the package."""
-    file = FilePath(tables.__file__).with_name(table)
     minors: dict[Row, set[str]] = defaultdict(set)
     for *row, listed in (line.split("\t") for line in file.read_text().splitlines()):
         minors[tuple(row)] = set(listed.split(",")) - {str(minor)}

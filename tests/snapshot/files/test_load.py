@@ -12,8 +12,9 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.release import Release, parse_release
 from kschedx.api.scheduling import PriorityClass
+from kschedx.apiserver.what_if import apply_what_if
 from kschedx.base.errors import KschedxError
-from kschedx.snapshot.files.load import apply_what_if, read_files
+from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.sources import example_names
 from kschedx.snapshot.snapshot import Source
 from tests.loading import load

@@ -30,7 +30,10 @@ LEASE = item(
     spec={"holderIdentity": "a_1", "renewTime": "2026-03-10T09:00:00.000001Z"},
 )
 JOB = {"spec": {"template": template(resources={"requests": {"cpu": "64"}})}}
-CRON_JOB = item("batch/v1", "CronJob", "default/report", spec={"jobTemplate": JOB})
+JOB["spec"]["template"]["spec"]["restartPolicy"] = "Never"
+CRON_JOB = item(
+    "batch/v1", "CronJob", "default/report", spec={"schedule": "@daily", "jobTemplate": JOB}
+)
 
 
 def write(file: Path, *items: Raw) -> str:

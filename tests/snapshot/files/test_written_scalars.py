@@ -9,8 +9,9 @@ from hypothesis import strategies as st
 
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.deployment import Deployment
+from kschedx.apiserver.what_if import apply_what_if
 from kschedx.base.errors import KschedxError
-from kschedx.snapshot.files.load import apply_what_if, read_files
+from kschedx.snapshot.files.load import read_files
 from kschedx.snapshot.files.manifests import read_manifests
 from kschedx.snapshot.snapshot import Snapshot
 

@@ -1,7 +1,7 @@
 """The three types of `kubectl patch`, applied to an object as plain values.
 
 Upstream: apimachinery pkg/util/strategicpatch/patch.go (v0.35.4); gopkg.in/evanphx/json-patch.v4.
-Differences: `$setElementOrder` is ignored. Only finalizers and `MERGE_KEYS` lists are merged.
+Differences: `$setElementOrder` is ignored.
 """
 
 import copy
@@ -9,7 +9,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from kschedx.api.json_patch import patched, unescape_key
-from kschedx.snapshot.admission.merge import MERGE_KEYS, merge_strategic
+from kschedx.api.schema import Schema
+from kschedx.apiserver.merge import merge_strategic
 
 _DIRECTIVE: Final = "$patch"
 _RETAIN: Final = "$retainKeys"
@@ -36,27 +37,22 @@ def merge_patched(live: Any, patch: Any) -> Any:
     return {key: part for key, part in {**stored, **parts}.items() if part is not None}
 
 
-def strategically_patched(live: Any, patch: Any, *, has_atomic_selector: bool = False) -> Any:
+def strategically_patched(live: Any, patch: Any, schema: Schema) -> Any:
     """Apply a strategic merge patch. Raises PatchError."""
     live, patch = copy.deepcopy(live), copy.deepcopy(patch)
-    spec = patch.get("spec")
-    if has_atomic_selector and isinstance(spec, dict) and "selector" in spec:
-        live.get("spec", {}).pop("selector", None)
-    _follow_directives(live, patch)
-    return merge_strategic(patch, live)
+    _follow_directives(live, patch, schema)
+    return merge_strategic(patch, live, schema)
 
 
-def _follow_directives(live: dict[str, Any], patch: dict[str, Any]) -> None:
+def _follow_directives(live: dict[str, Any], patch: dict[str, Any], schema: Schema) -> None:
     """Remove from `live` what the directives delete, and from `patch` the directives."""
     _follow_own(live, patch)
     for name, part in patch.items():
-        stored = live.get(name)
+        stored, inner = live.get(name), schema.of(name)
         if isinstance(part, dict):
-            _follow_directives(stored if isinstance(stored, dict) else {}, part)
-        elif isinstance(part, list) and name in MERGE_KEYS:
-            _follow_in_list(stored if isinstance(stored, list) else [], part, name)
-        elif isinstance(part, list) and name == "finalizers" and isinstance(stored, list):
-            part += [item for item in stored if item not in part]
+            _follow_directives(stored if isinstance(stored, dict) else {}, part, inner)
+        elif isinstance(part, list) and inner.merges_items(client_side=True):
+            _follow_in_list(stored if isinstance(stored, list) else [], part, name, inner)
 
 
 def _follow_own(live: dict[str, Any], patch: dict[str, Any]) -> None:
@@ -76,9 +72,9 @@ def _follow_own(live: dict[str, Any], patch: dict[str, Any]) -> None:
             live[name] = [item for item in live[name] if item not in gone]
 
 
-def _follow_in_list(live: list[Any], patch: list[Any], field: str) -> None:
+def _follow_in_list(live: list[Any], patch: list[Any], field: str, schema: Schema) -> None:
     """Follow the directives in a list. A patch identifies an item by its first key alone."""
-    first, *others = MERGE_KEYS[field]
+    first, *others = schema.keys
     if {_DIRECTIVE: "replace"} in patch:
         patch.remove({_DIRECTIVE: "replace"})
         live.clear()
@@ -91,7 +87,7 @@ def _follow_in_list(live: list[Any], patch: list[Any], field: str) -> None:
             live[:] = [each for each in live if each not in same]
             continue
         stored = same[0] if same else {}
-        _follow_directives(stored, item)
+        _follow_directives(stored, item, schema.item)
         for key in others:
             if (value := item.get(key, stored.get(key))) is not None:
                 item[key] = stored[key] = value

@@ -1,39 +1,32 @@
-"""Validation that the API server applies to well-formed manifests.
+"""The immutable fields of workloads and pods.
 
-Upstream: pkg/apis/{apps,batch,core,policy}/validation/validation.go (v1.35.4).
-Differences: only immutable fields, selectors, and combinations that merging can produce. The
-immutable fields of built-in kinds are those of `update_rules`. The other rules for each workload
-kind are in its file in api/workloads.
+Those of built-in kinds are recorded in the table of `update_rules`. Those of a custom kind are in
+its file in api/workloads.
 """
 
 from collections.abc import Iterator
 from typing import Final
 
-import msgspec
-
-from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
-from kschedx.api.optional import LOCAL_QUEUE, QUEUE_LABEL
-from kschedx.api.pod import Pod, PodSpec
-from kschedx.api.policy import PodDisruptionBudget
+from kschedx.api.pod import Pod
 from kschedx.api.release import Release
+from kschedx.api.schema import Value
+from kschedx.api.served_kinds import kind_with_group
 from kschedx.api.validation import RECREATE_IT, InvalidField, Remedy
 from kschedx.api.workloads.job import Job
-from kschedx.api.workloads.workload import Rollable, Scalable, Workload
-from kschedx.base.words import join_names
-from kschedx.snapshot.admission.apply import Applier, Update
-from kschedx.snapshot.admission.merge import Value
-from kschedx.snapshot.admission.stored_template import normalize_spec
-from kschedx.snapshot.admission.update_rules import (
-    FieldChange,
+from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.apiserver.differences import FieldChange
+from kschedx.apiserver.proposal import Proposal
+from kschedx.apiserver.update_rules import (
     UpdateRules,
     changes,
-    kind_with_group,
     update_rules,
 )
+from kschedx.apiserver.workload_updates import Update
+from kschedx.base.words import join_names
+from kschedx.snapshot.admission.stored_template import normalize_spec
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import BY_TYPE
-from kschedx.snapshot.snapshot import Snapshot
 
 _PARTS: Final = frozenset({"metadata", "spec", "template", "containers", "initContainers"})
 """The keys on the way to a field of a pod, which do not say what has changed."""
@@ -102,38 +95,6 @@ def _field_of_pod(change: FieldChange) -> str:
     return next(names, change.path[-1])
 
 
-def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Iterator[InvalidField]:
-    """Yield the changes of a workload in a queue that Kueue's webhook refuses."""
-    label = before.metadata.labels.get(QUEUE_LABEL)
-    if not (label and snapshot.all(LOCAL_QUEUE.if_loaded)):
-        return
-    from kschedx.ecosystem.kueue_integrations import integration_of
-
-    row = integration_of(before.kind_name)
-    if not (row.keeps_pods and isinstance(before, Workload) and isinstance(after, Workload)):
-        return
-    from kschedx.api.kueue import KueueSettings
-    from kschedx.snapshot.kueue_settings import kueue_settings
-
-    frameworks = (kueue_settings(snapshot) or KueueSettings()).integrations.frameworks
-    if frameworks and row.framework not in frameworks:
-        return
-    why, remedy = "is immutable while Kueue manages it", RECREATE_IT
-    if row.keeps_size and 0 != before.replicas != after.replicas != 0:
-        yield InvalidField("spec.replicas", f"{why}, except to or from 0", remedy)
-    for path in before.template_paths:
-        old, new = (_shape(workload, path) for workload in (before, after))
-        for name in (name for name in old if old[name] != new[name]):
-            yield InvalidField(".".join(("spec", *path, "spec", name)), why, remedy)
-
-
-def _shape(item: Workload, path: tuple[str, ...]) -> dict[str, object]:
-    spec = value_at(as_document(item), ".".join(("spec", *path, "spec"))) or {}
-    from kschedx.ecosystem.kueue_integrations import pod_shape
-
-    return pod_shape(msgspec.convert(spec, PodSpec))
-
-
 def _changes_of(name: str, update: Update) -> Iterator[InvalidField]:
     for specs in update.specs:
         old, new = (_with_template(spec).get(name) for spec in specs)
@@ -141,19 +102,16 @@ def _changes_of(name: str, update: Update) -> Iterator[InvalidField]:
             yield InvalidField.changed(change.path, change.old, change.new, RECREATE_IT)
 
 
-def immutable_in_pod(manifest: Pod, applier: Applier) -> Iterator[InvalidField]:
+def immutable_in_pod(proposal: Proposal, release: Release) -> Iterator[InvalidField]:
     """Yield an error if a pod's new manifest changes immutable fields.
 
     It is compared with the previous manifest. The stored pod cannot be used for this, because
     admission has changed it.
     """
-    base = applier.base or Snapshot()
-    last = base.get(Pod, manifest.key)
-    originals = last and base.original(last), applier.manifests.original(manifest)
-    specs = [value_at(original, "spec") for original in originals]
+    specs = [value_at(each, "spec") for each in (proposal.last, proposal.manifest)]
     if None in specs or specs[0] == specs[1]:
         return
-    rules = _rules_of(manifest, applier.server)
+    rules = update_rules(Pod.kind_name, release.minor)
     old, new = (_with_requests(rules.as_stored({"spec": spec})) for spec in specs)
     found = (
         change for change in rules.refused_changes(old, new) if not _follows_image(change, specs)
@@ -183,20 +141,3 @@ def _with_requests(pod: Value) -> Value:
                     "requests", {}
                 )
     return pod
-
-
-def gated_fields(item: Object, server: Release, before: Object | None) -> Iterator[InvalidField]:
-    """Yield the values that need a feature gate that is off. `before` is the stored object."""
-    if isinstance(item, Workload):
-        yield from item.validate_gates(server, before)
-
-
-def invalid_fields(item: Object) -> Iterator[InvalidField]:
-    """Yield the fields of a defaulted object that have invalid values."""
-    spec = item.spec if isinstance(item, PodDisruptionBudget) else None
-    if spec and None not in (spec.min_available, spec.max_unavailable):
-        yield InvalidField("spec.maxUnavailable", "cannot be set beside minAvailable")
-    if isinstance(item, Scalable) and item.replicas < 0:
-        yield InvalidField("spec.replicas", "must not be negative")
-    if isinstance(item, Workload):
-        yield from item.validate()

@@ -1,7 +1,7 @@
 """The changes of built-in objects that the API server refuses, as recorded from real servers.
 
-`python -m tests.judges.updates record` writes the two tables beside this file, one release at a
-time. In a path, "*" stands for any item of a list, any key of a map, or any field without a row.
+`python -m tests.judges.updates record` writes the table beside this file, one release at a time.
+In a path, "*" stands for any item of a list, any key of a map, or any field without a row.
 """
 
 from __future__ import annotations
@@ -11,33 +11,23 @@ from collections.abc import Callable, Iterator, Mapping
 from functools import cache
 from typing import Any, Final
 
+from kschedx.api.schema import Value, rows_of
+from kschedx.apiserver.differences import FieldChange, Path
+from kschedx.apiserver.merge import differs
 from kschedx.base.record import Record, field
-from kschedx.snapshot.admission.merge import Value, differs
 from kschedx.snapshot.admission.stored_template import normalize_pod_spec
 from kschedx.snapshot.custom_resources import value_at
 
 UPDATES: Final = "refused_updates.tsv"
 """The table with the columns kind, state, path, fact, value and releases."""
-SERVED: Final = "served_kinds.tsv"
-"""The table with the columns apiVersion, kind, scope and releases."""
 ANY: Final = "*"
 ALL: Final = "all"
 """The action that stands for every change of a field, and of all below it that has no row."""
-Path = tuple[str, ...]
 Refuses = Callable[[Path, str], bool]
 """A function that tells whether an action on a path is refused.
 
 The actions are add, remove, change, raise, lower and reorder.
 """
-
-
-class FieldChange(Record):
-    """A field with its old and its new value. None stands for no value."""
-
-    path: Path
-    """The keys that lead to the field. A list's item is "[NAME]"."""
-    old: Any
-    new: Any
 
 
 class UpdateRules(Record):
@@ -175,45 +165,22 @@ def _refuses_items(old: list[Any], new: list[Any], refuses: Refuses, path: Path)
 
 
 @cache
-def rows_of(table: str) -> list[list[str]]:
-    """Return the rows of a recorded table. The last column lists minor versions."""
-    import pkgutil  # importlib.resources takes longer to import than the table to read
-
-    text = (pkgutil.get_data(__package__, table) or b"").decode()
-    return [line.split("\t") for line in text.splitlines()]
-
-
-def _recorded(table: str, minor: int) -> Iterator[list[str]]:
-    return (row for *row, minors in rows_of(table) if str(minor) in minors.split(","))
-
-
-def kind_with_group(api_version: str, kind: str) -> str:
-    """Return the name of a kind in the tables, such as "Job.batch" or "Secret"."""
-    return f"{kind}.{api_version.rpartition('/')[0]}".removesuffix(".")
-
-
-@cache
 def update_rules(kind: str, minor: int) -> UpdateRules:
     """Return the rules of Kubernetes 1.<minor> for a kind. An unknown kind has none."""
     refused: dict[str, dict[Path, list[str]]] = {}
     defaults: dict[Path, Value] = {}
     keeps_empty = set()
-    for its_kind, state, dotted, fact, value in _recorded(UPDATES, minor):
+    for its_kind, state, dotted, fact, value, minors in rows_of(__name__, UPDATES):
+        if its_kind != kind or str(minor) not in minors.split(","):
+            continue
         path = tuple(dotted.split("."))
-        if its_kind == kind and fact == "refuses":
+        if fact == "refuses":
             rows = refused.setdefault(state, {})
             rows[path] = value.split(",")
             for length in range(1, len(path)):
                 rows.setdefault(path[:length], [])
-        elif its_kind == kind and fact == "default":
+        elif fact == "default":
             defaults.setdefault(path[:-1], {})[path[-1]] = json.loads(value)
-        elif its_kind == kind:
+        else:
             keeps_empty.add(path)
     return UpdateRules(refused, defaults, frozenset(keeps_empty))
-
-
-@cache
-def served_kinds(minor: int) -> Mapping[tuple[str, str], bool]:
-    """Return each (apiVersion, kind) that a release can serve, and whether it is namespaced."""
-    rows = _recorded(SERVED, minor)
-    return {(version, kind): scope == "Namespaced" for version, kind, scope in rows}

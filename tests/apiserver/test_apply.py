@@ -14,14 +14,17 @@ import pytest
 from kschedx.api.quantity import canonical
 from kschedx.api.release import Release
 from kschedx.api.workloads.workload import CHANGED_FIELDS
-from kschedx.snapshot.admission.apply import Applier
+from kschedx.apiserver.apply import Method
+from kschedx.apiserver.named import Named
+from kschedx.apiserver.server import Server
+from kschedx.base.record import replace
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.decode import read_document
 from kschedx.snapshot.files.load import apply_server_defaults
 from kschedx.snapshot.files.sources import Document
 from kschedx.snapshot.snapshot import Snapshot
 
-FILES: Final = sorted((Path(__file__).parents[2] / "fixtures" / "apply").glob("*.jsonl.gz"))
+FILES: Final = sorted((Path(__file__).parents[1] / "fixtures" / "apply").glob("*.jsonl.gz"))
 CASES: Final = [
     json.loads(line) for file in FILES for line in gzip.decompress(file.read_bytes()).splitlines()
 ]
@@ -59,13 +62,12 @@ def test_apply_gives_the_same_object_as_kubectl(how: str) -> None:
     for case in CASES:
         if case["how"] != how:
             continue
-        today, manifest = (
-            apply_server_defaults(snapshot_of(case["live"]), release),
-            snapshot_of(case["new"]),
-        )
+        today = apply_server_defaults(snapshot_of(case["live"]), release)
         before, real = only(today), only(apply_server_defaults(snapshot_of(case["after"]), release))
 
-        after = Applier(today, manifest, release).update(before, only(manifest)).item
+        named = replace(Named.of(before), manifest=case["new"])
+
+        after = Server(today, release).apply(named, Method()).new
 
         rolls = case["live"]["spec"]["template"] != case["after"]["spec"]["template"]
         foreseen = after.spec.template != before.spec.template

@@ -1,0 +1,10 @@
+"""The error for a request that is refused."""
+
+from kschedx.base.errors import KschedxError
+
+
+class RefusedError(KschedxError):
+    """Error for a command that kubectl or the API server refuses in this cluster."""
+
+    def __init__(self, problem: str, hint: str | None = None, code: str = "refused-change") -> None:
+        super().__init__(code, problem, hint=hint)

@@ -1,0 +1,104 @@
+"""Write: what one request makes of one object."""
+
+from collections.abc import Callable
+
+from kschedx.api.meta import Object
+from kschedx.api.schema import Schema, Value, schema_of
+from kschedx.api.validation import Fault, InvalidField
+from kschedx.api.workloads.workload import Workload
+from kschedx.apiserver.differences import FieldChange
+from kschedx.apiserver.named import Named
+from kschedx.base.record import Record, replace
+from kschedx.cluster.references import ObjectName
+from kschedx.snapshot.allow_list import apply_allow_list
+
+
+class Write(Record):
+    """An object before and after a request."""
+
+    old: Object | None
+    new: Object | None
+    """The object in its type. It is None if it does not exist, or if snapshots lack its kind."""
+    named: Named | None = None
+    """The object that was asked for, with the manifest if the request had one."""
+    before: Value | None = None
+    after: Value | None = None
+    """The object with all fields that are known; None if nothing is, or if it does not exist."""
+    compare: Callable[[], tuple[FieldChange, ...]] = tuple
+    is_compared: bool = False
+    """Whether all fields were compared, with the stored object or with its last manifest."""
+    problems: tuple[InvalidField, ...] = ()
+    """Why the server refuses it, or may do so."""
+    ignored: tuple[InvalidField, ...] = ()
+    """The unknown fields that the server drops."""
+    overwrites: tuple[str, ...] = ()
+    """The fields that another manager has set, and that the manifest changes."""
+    is_malformed: bool = False
+    """Whether a value has a wrong type, which `new` then lacks, or is encrypted."""
+    orphans: bool = False
+    """Whether a deletion leaves what the object owns."""
+
+    def __repr__(self) -> str:
+        """Show no value, which may be secret."""
+        return f"Write({self.name}, {self.changes})"
+
+    @property
+    def name(self) -> ObjectName:
+        return self.named.address if self.named else ObjectName.of(self.item)
+
+    @property
+    def item(self) -> Object:
+        item = self.new or self.old
+        assert item is not None
+        return item
+
+    @property
+    def changes(self) -> tuple[FieldChange, ...]:
+        """The fields that differ. Of an object that is new or was not read, these are all."""
+        return self.compare()
+
+    @property
+    def schema(self) -> Schema:
+        return schema_in(self.after or self.before or {})
+
+    @property
+    def refusals(self) -> list[InvalidField]:
+        return [
+            each for each in self.problems if each.is_certain and each.fault is not Fault.OF_PODS
+        ]
+
+    @property
+    def doubts(self) -> list[InvalidField]:
+        return [each for each in self.problems if not each.is_certain]
+
+    @property
+    def is_unchanged(self) -> bool:
+        """Whether the object is known to stay as it is."""
+        return self.is_compared and not self.changes and self.old == self.new
+
+    @property
+    def starts_rollout(self) -> bool:
+        old, new = self.old, self.new
+        return (
+            isinstance(old, Workload)
+            and isinstance(new, Workload)
+            and old.templates != new.templates
+        )
+
+    @property
+    def changes_spec(self) -> bool:
+        if self.old is None or self.new is None:
+            return self.old is not self.new
+        return replace(self.new, metadata=self.old.metadata) != self.old
+
+    @property
+    def matters(self) -> bool:
+        """Whether it changes anything that scheduling reads."""
+        if self.old is None or self.new is None or self.changes_spec:
+            return self.changes_spec
+        return apply_allow_list(self.old).metadata != apply_allow_list(self.new).metadata
+
+
+def schema_in(document: Value) -> Schema:
+    """Return the schema of the kind and version that an object states."""
+    return schema_of(str(document.get("apiVersion")), str(document.get("kind")))

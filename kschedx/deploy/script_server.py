@@ -1,0 +1,59 @@
+"""ScriptServer: the API server of one script, with what its commands have done so far."""
+
+from typing import Any, Self
+
+from kschedx.api.core import Namespace
+from kschedx.api.meta import Object
+from kschedx.api.release import Release
+from kschedx.apiserver.server import Server
+from kschedx.cluster.ownership import pods_of
+from kschedx.cluster.references import ObjectName
+from kschedx.snapshot.admission.requirements import requirements_of
+from kschedx.snapshot.kinds import APPLIED
+from kschedx.snapshot.snapshot import Snapshot
+
+
+class ScriptServer(Server):
+    """A server that also keeps what later commands of a script need to know of earlier ones."""
+
+    def __init__(self, snapshot: Snapshot, release: Release) -> None:
+        super().__init__(snapshot, release)
+        self.releases: dict[object, Any] = {}
+        """The history of each Helm release that a command has used."""
+        self.namespace = ""
+        """The namespace that the script has given the current context."""
+        self.edited: set[ObjectName] = set()
+        """The objects of which kubectl now owns some fields."""
+        self.written: set[tuple[str, str]] = set()
+        """The kind and the name in each write, also of unread kinds. A selector has no name."""
+
+    def copy(self) -> Self:
+        other = super().copy()
+        other.edited, other.written = set(self.edited), set(self.written)
+        return other
+
+    def has_read(self, kind: type[Object]) -> bool:
+        """Return whether the input has objects of a kind that every cluster has."""
+        return bool(self.first.all(kind))
+
+    def may_have_written(self, name: ObjectName) -> bool:
+        """Return whether an object may no longer be as the live cluster has it."""
+        ways = (name.kind, name.name), (name.kind, ""), (Namespace.kind_name, name.namespace)
+        return not self.written.isdisjoint(ways)
+
+    def is_known_to_exist(self, kind: str, namespace: str, name: str) -> bool:
+        """Return whether an unread object is in the input, was written, or lets pods run now."""
+        if (contents := self.snapshot.contents_of(kind, namespace, name)) is not None:
+            return contents.exists
+        first = self.first
+        if self.known.of_unread(ObjectName(kind, namespace, name)) is not None:
+            return True
+        if kind == "ConfigMap" and f"{namespace}/{name}" in first.other_config_maps:
+            return True
+        for item in (w for each in APPLIED for w in first.in_namespace(each, namespace).values()):
+            needed = (each for each in requirements_of(item, first) or () if not each.is_for_images)
+            if any((each.kind, each.name) == (kind, name) for each in needed):
+                pods = pods_of(first, item)
+                if pods and all(pod.ready for pod in pods):
+                    return True
+        return False

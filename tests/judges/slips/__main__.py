@@ -1,0 +1,68 @@
+"""Asks real API servers which manifests they refuse.
+
+    python -m tests.judges.slips rules SERVER...
+    python -m tests.judges.slips record FILE SERVER...
+    python -m tests.judges.slips judge FILE
+
+A SERVER is a folder with its programs, and after an @ the release that it is to emulate. `rules`
+writes the generated table of the package, and needs a server for each supported release. `record`
+sends each slip of samples.yaml as a dry run, and `judge` compares kschedx with that.
+"""
+
+import contextlib
+import sys
+from pathlib import Path
+
+from kschedx.apiserver import broken_rules
+from tests.judges.slips import compare, schema_rules
+from tests.judges.slips.cases import NAMESPACE
+from tests.judges.updates.server import api_server, minor_of
+
+MAX_MISSED = 0.05
+
+
+@contextlib.contextmanager
+def _running(server):
+    binaries, _, emulated = server.partition("@")
+    options = ["--allow-privileged", *([f"--emulated-version={emulated}"] if emulated else [])]
+    with api_server(Path(binaries), options) as plane:
+        plane.api.create("/api/v1/namespaces", {"metadata": {"name": NAMESPACE}})
+        yield plane.api
+
+
+def _by_minor(ask, servers):
+    found = {}
+    for server in servers:
+        with _running(server) as api:
+            found[minor_of(api)] = ask(api)
+    return found
+
+
+def rules(*servers):
+    lines = schema_rules.table(_by_minor(schema_rules.enforced, servers))
+    Path(broken_rules.__file__).with_name(broken_rules.GENERATED).write_text("".join(lines))
+    return 0
+
+
+def record(file, *servers):
+    compare.save(_by_minor(compare.refused_by, servers), Path(file))
+    return 0
+
+
+def judge(file):
+    recorded, has_failed = compare.load(Path(file)), False
+    for minor in recorded["releases"]:
+        false, missed, refused = compare.compare(recorded, minor)
+        print(*(f"1.{minor} false refusal: {name}: {why}" for name, why in false.items()), sep="\n")
+        print(*(f"1.{minor} missed: {name}" for name in missed), sep="\n")
+        print(
+            f"1.{minor}: of {len(recorded['refused'])} cases, {len(refused)} are refused. "
+            f"{len(missed)} are missed, and {len(false)} falsely refused"
+        )
+        has_failed |= bool(false) or len(missed) > MAX_MISSED * len(refused)
+    return int(has_failed)
+
+
+if __name__ == "__main__":
+    commands = {"rules": rules, "record": record, "judge": judge}
+    raise SystemExit(commands[sys.argv[1]](*sys.argv[2:]))
