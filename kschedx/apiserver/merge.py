@@ -70,10 +70,12 @@ def _has_parts(value: Any, schema: Schema) -> bool:
 
 def _list(new: Sequence[Any], live: Sequence[Any], schema: Schema, *, client_side: bool) -> Any:
     stored = by_merge_key(live, schema)
-    stated = {
-        key: merge_manifest(item, stored.get(key), schema.item, client_side=client_side)
-        for key, item in by_merge_key(new, schema).items()
-    }
+    stated: dict[tuple[str, ...], Any] = {}
+    for numbered, item in by_merge_key(new, schema).items():
+        # A patch cannot add a second item with the same key: the server merges the two.
+        key = (*numbered[:-1], "1") if client_side and numbered not in stored else numbered
+        before = stated.get(key, stored.get(key))
+        stated[key] = merge_manifest(item, before, schema.item, client_side=client_side)
     if client_side and list(stated.values()) != live:
         # kubectl puts items whose first key is the same next to each other, such as two ports 53.
         first = {key[0]: number for number, key in reversed(list(enumerate(stated)))}

@@ -292,9 +292,9 @@ _KEEPS_PODS: Final[Rules] = (
     Forbidden("template.spec.activeDeadlineSeconds"),
 )
 _WORKLOADS: Final[Mapping[str, Rules]] = {
-    **dict.fromkeys(
-        (f"apps/v1/{kind}" for kind in ("DaemonSet", "Deployment", "StatefulSet")), (_HAS_SPEC,)
-    ),
+    "apps/v1/DaemonSet": (_HAS_SPEC,),
+    "apps/v1/Deployment": (_HAS_SPEC,),
+    "apps/v1/StatefulSet": (_HAS_SPEC,),
     "apps.v1.DeploymentSpec": (*_KEEPS_PODS, Between("revisionHistoryLimit")),
     "apps.v1.RollingUpdateDeployment": (*_counts("maxSurge"), *_counts("maxUnavailable")),
     "apps.v1.DaemonSetSpec": (*_KEEPS_PODS, Between("revisionHistoryLimit")),

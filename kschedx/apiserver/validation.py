@@ -9,6 +9,7 @@ from typing import Any, Final
 
 from kschedx.api.core import Service
 from kschedx.api.meta import Object
+from kschedx.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.api.pod import Pod
 from kschedx.api.policy import PodDisruptionBudget, ResourceQuota
 from kschedx.api.quantity import milli
@@ -29,7 +30,6 @@ from kschedx.apiserver.services import refused_in_service, taken_node_ports
 from kschedx.apiserver.write import schema_in
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
-from kschedx.cluster.kueue_webhook import refused_by_kueue
 from kschedx.cluster.pod_creation import invalid_resources
 from kschedx.cluster.references import ObjectName
 from kschedx.snapshot.kinds import BY_TYPE
@@ -85,7 +85,10 @@ def _of_update(proposal: Proposal, cluster: Snapshot, release: Release) -> Itera
     old, new = proposal.old, proposal.new
     if old is not None and proposal.update is not None:
         yield from immutable_in_workload(old, proposal.update, release)
-        yield from refused_by_kueue(old, proposal.update.item, cluster)
+        if old.labels.get(QUEUE_LABEL) and cluster.all(LOCAL_QUEUE.if_loaded):
+            from kschedx.cluster.kueue_webhook import refused_by_kueue
+
+            yield from refused_by_kueue(old, proposal.update.item, cluster)
         return
     if isinstance(new, Pod) and proposal.last is not None:
         yield from immutable_in_pod(proposal, release)

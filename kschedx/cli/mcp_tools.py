@@ -323,8 +323,8 @@ class Tools:
     ) -> str:
         """Show what kubectl commands would do, without running them: who loses pods, what is stuck.
 
-        It reads apply, create, replace, patch, set, scale, label, annotate, taint, cordon,
-        uncordon, drain, delete, rollout, wait and sleep. If the server has --render, also helm.
+        It reads apply, create, replace, patch, set, scale, autoscale, expose, label, annotate,
+        taint, cordon, uncordon, drain, delete, rollout, wait and sleep. With --render, also helm.
         """
 
         def ask(snapshot: Snapshot, setup: Setup) -> BriefReport:

@@ -83,9 +83,10 @@ def try_commands(
 ) -> int:
     """See what kubectl commands would do.
 
-    Reads apply, create, replace, patch, set, scale, label, annotate, taint, cordon, uncordon,
-    drain, delete, rollout, wait and sleep, and simulates what follows. It runs none of them. Its
-    own options come before the word kubectl. Exits with code 1 if the change gets stuck.
+    Reads apply, create, replace, patch, set, scale, autoscale, expose, label, annotate, taint,
+    cordon, uncordon, drain, delete, rollout, wait and sleep, and simulates what follows. It runs
+    none of them. Its own options come before the word kubectl. Exits with code 1 if the change gets
+    stuck.
 
     A script may use variables, for, &&, || true, $(date), and kubectl get in $(...) or before
     xargs. If any lines cannot be read, it lists them and simulates nothing.

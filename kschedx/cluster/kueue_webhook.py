@@ -2,26 +2,20 @@
 
 from collections.abc import Iterator
 
+from kschedx.api.kueue import KueueSettings
 from kschedx.api.meta import Object
-from kschedx.api.optional import LOCAL_QUEUE, QUEUE_LABEL
 from kschedx.api.validation import RECREATE_IT, InvalidField
 from kschedx.api.workloads.workload import Workload
+from kschedx.ecosystem.kueue_integrations import integration_of, pod_shape
+from kschedx.snapshot.kueue_settings import kueue_settings
 from kschedx.snapshot.snapshot import Snapshot
 
 
 def refused_by_kueue(before: Object, after: Object, snapshot: Snapshot) -> Iterator[InvalidField]:
     """Yield the changes of a workload in a queue that Kueue's webhook refuses."""
-    label = before.metadata.labels.get(QUEUE_LABEL)
-    if not (label and snapshot.all(LOCAL_QUEUE.if_loaded)):
-        return
-    from kschedx.ecosystem.kueue_integrations import integration_of, pod_shape
-
     row = integration_of(before.kind_name)
     if not (row.keeps_pods and isinstance(before, Workload) and isinstance(after, Workload)):
         return
-    from kschedx.api.kueue import KueueSettings
-    from kschedx.snapshot.kueue_settings import kueue_settings
-
     frameworks = (kueue_settings(snapshot) or KueueSettings()).integrations.frameworks
     if frameworks and row.framework not in frameworks:
         return

@@ -56,6 +56,12 @@ from kschedx.ecosystem.operators import OWNER_KINDS
 from kschedx.snapshot.custom_resources import TYPES
 
 _Type = type[Object]
+_NUMEROUS: Final = frozenset(
+    {"CSINode", "CSIStorageCapacity", "Node", "NodeClaim", "ResourceSlice"}
+    | {"Event", "KueueWorkload", "Lease", "OtherObject", "PersistentVolume", "Pod"}
+    | {"VolumeAttachment"}
+)
+"""The kinds of which a cluster makes many objects, and people write few."""
 
 
 class Kind(Record, dict=True):
@@ -90,6 +96,11 @@ class Kind(Record, dict=True):
     @cached_property
     def name(self) -> str:
         return self.source.name if isinstance(self.source, DeferredClass) else self.source.kind_name
+
+    @cached_property
+    def is_kept_whole(self) -> bool:
+        """Whether its objects are kept with all fields, so that a manifest can be compared."""
+        return self.name not in _NUMEROUS
 
     @property
     def kind(self) -> str:
@@ -296,24 +307,6 @@ WITH_ORIGINAL: Final[tuple[type[Object], ...]] = (*APPLIED, CronJob, ReplicaSet,
 """Those kinds, CronJobs, and the revisions, whose templates show what a rollout changes."""
 MERGED: Final[tuple[type[Object], ...]] = (PersistentVolumeClaim, Service)
 """The other kinds that are kept with all their fields, because these show who applied which."""
-KEPT_WHOLE: Final[tuple[type[Object], ...]] = (
-    *WITH_ORIGINAL,
-    *MERGED,
-    HorizontalPodAutoscaler,
-    LimitRange,
-    MutatingWebhookConfiguration,
-    Namespace,
-    PodDisruptionBudget,
-    PriorityClass,
-    ResourceQuota,
-    RuntimeClass,
-    StorageClass,
-    ValidatingWebhookConfiguration,
-    VerticalPodAutoscaler,
-)
-"""All kinds that are kept with all their fields. A manifest can be compared with such an object."""
-READ_TWICE: Final = frozenset((*KEPT_WHOLE, Node, *(kind.type for kind in OPERATED)))
-"""The kinds whose JSON is read again for fields that their types lack."""
 BY_NAME: Final = {kind.name: kind for kind in ALL}
 BY_TYPE: Final = LazyDict[_Type, Kind](lambda kind: BY_NAME[kind.kind_name])
 """For indexing only. To ask whether a type has a Kind, use `BY_NAME`."""

@@ -213,7 +213,7 @@ class Snapshot(Record):
     """Those of the notes that cannot change an answer. Only --verbose prints them."""
     sources: Mapping[tuple[type[Object], str], Source] = field(default_factory=dict)
     originals: Mapping[tuple[type[Object], str], Original] = field(default_factory=dict)
-    """The objects of `kinds.KEPT_WHOLE` with all their fields, for comparing them with manifests.
+    """The objects with all their fields, for comparing them with manifests, of most kinds.
 
     They are never saved, because they may contain secrets.
     """

@@ -72,6 +72,7 @@ def coalesced(new: dict[str, Any], old: dict[str, Any]) -> dict[str, Any]:
 def printed_values(build: HelmBuild, downloads: Downloads, *, with_chart: bool) -> dict[str, Any]:
     """Return the values of a build as Helm parses them, with or without its chart's defaults."""
     files = {**(build.chart.files if with_chart else _EMPTY_CHART), **_PRINTER}
-    build = replace(build, chart=replace(build.chart, files=files), checks_schema=False)
+    chart = replace(build.chart, files=files, missing=build.chart.missing if with_chart else ())
+    build = replace(build, chart=chart, checks_schema=False)
     items = (item.value for item in build.with_files().render(downloads))
     return mapping(next(item for item in items if item.get("kind") == _PRINTED).get("values"))

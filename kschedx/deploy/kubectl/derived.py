@@ -101,6 +101,7 @@ def service(call: Call) -> Derive:
             raise RefusedError(f"{name} has no port", "add --port")
         spec = {"selector": selector, "ports": ports, "type": call.text("type", "ClusterIP")}
         spec |= {field: call.text(flag) for flag, field in _FIELDS.items() if flag in call.flags}
+        spec |= {"externalIPs": [call.text("external-ip")]} if "external-ip" in call.flags else {}
         labels = _pairs(call.text("labels")) or dict(item.labels)
         return _manifest(
             "v1", "Service", {"name": call.text("name", item.name), "labels": labels}, spec

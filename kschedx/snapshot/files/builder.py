@@ -4,7 +4,7 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import suppress
 from itertools import count
-from typing import Any, ClassVar, Final
+from typing import Any, Final
 
 import msgspec
 from msgspec import Raw, ValidationError
@@ -67,8 +67,6 @@ class SnapshotBuilder:
 
     If two objects have the same kind, namespace and name, the later one wins.
     """
-
-    _with_original: ClassVar[tuple[type[Object], ...]] = kinds.KEPT_WHOLE
 
     def __init__(self, namespace: str = DEFAULT_NAMESPACE) -> None:
         """Start with no objects. `namespace` is the default for objects without one."""
@@ -184,10 +182,13 @@ class SnapshotBuilder:
             )
         objects[key] = item
         self._sources[place] = source
-        if kind.type in self._with_original:
+        if self._keeps_whole(kind):
             self._originals.pop(place, None)
             if not self._trimmed and kinds.keeps_original(item):
                 self._originals[place] = original if isinstance(original, dict) else bytes(original)
+
+    def _keeps_whole(self, kind: Kind) -> bool:
+        return kind.is_kept_whole
 
     def _named(self, kind: Kind, metadata: ObjectMeta, source: Source) -> ObjectMeta:
         """Return the metadata with the name and the namespace that the object is stored under."""
@@ -280,7 +281,7 @@ class SnapshotBuilder:
             return
         value = to_current_version(version, kind.kind, value)
         if as_written:
-            if kind.type not in self._with_original:  # those are kept as plain values, too
+            if not self._keeps_whole(kind):  # those are kept as plain values, too
                 with suppress(ValidationError):
                     self.add(kind, msgspec.convert(value, kind.type), source, value)
                     return

@@ -42,7 +42,7 @@ from kschedx.snapshot.files.mistakes import MISTAKES
 from kschedx.snapshot.files.old_versions import is_old
 from kschedx.snapshot.files.parts import PART_BYTES, NotInPartsError, Parts
 from kschedx.snapshot.files.sources import EXAMPLE, STDIN, Document
-from kschedx.snapshot.kinds import READ_TWICE, Kind, kind_of
+from kschedx.snapshot.kinds import Kind, kind_of
 from kschedx.snapshot.snapshot import Source
 
 MAX_NESTED_LISTS: Final = 5
@@ -184,6 +184,11 @@ def _item_type(text: msgspec.Raw | memoryview, at: int = 0) -> tuple[str, str]:
     return head[1].decode(errors="replace"), head[2].decode(errors="replace")
 
 
+def _is_read_twice(kind: Kind) -> bool:
+    """Return whether the JSON of an object is read again, for fields that its type lacks."""
+    return kind.is_kept_whole or kind.name == "Node"
+
+
 def _item_decoder(implied: tuple[str, str]) -> Callable[[msgspec.Raw], tuple[Kind, Object] | None]:
     """Return a function that decodes one JSON List item directly into its API type.
 
@@ -206,7 +211,7 @@ def _item_decoder(implied: tuple[str, str]) -> Callable[[msgspec.Raw], tuple[Kin
         if kind is None:
             return None
         try:
-            if kind.type in READ_TWICE:
+            if _is_read_twice(kind):
                 str(raw, "utf-8")
             return kind, _decoder(kind.type)(raw)
         except (msgspec.DecodeError, UnicodeDecodeError):
@@ -260,7 +265,7 @@ def _read_in_parts(
     found: list[_ListItem] = []
     max_blocks = sys.getallocatedblocks() + 2 * max_bytes // BYTES_PER_VALUE
     implied = _type_from_path(document)
-    parts = Parts(chain((first,), blocks), _part_decoder(builder, implied))
+    parts = Parts(chain((first,), blocks), _part_decoder(implied))
     try:
         for part in parts:
             found += part
@@ -293,19 +298,14 @@ more of it. An item that is not decoded is just its raw JSON.
 """
 
 
-def _part_decoder(
-    builder: SnapshotBuilder, implied: tuple[str, str]
-) -> Callable[[memoryview], Iterable[_ListItem]]:
+def _part_decoder(implied: tuple[str, str]) -> Callable[[memoryview], Iterable[_ListItem]]:
     typed = _item_decoder(implied)
-
-    def needs_text(kind: Kind) -> bool:
-        return kind.type in READ_TWICE or (builder.keeps_unread and bool(kind.only))
 
     def decode(part: memoryview) -> Iterable[_ListItem]:
         version, name = _item_type(part, 1)
         kind = kind_of(version, name)
         is_plain = name == "Node" and re.search(b"managedFields", part) is None
-        if kind is not None and (is_plain or not needs_text(kind)) and not is_old(version):
+        if kind is not None and (is_plain or not _is_read_twice(kind)) and not is_old(version):
             with suppress(msgspec.ValidationError):  # items of several kinds, or a null
                 objects = _uniform_list_decoder(kind.type, version, name)(part)
                 return zip(repeat(kind), objects, repeat(b""))
@@ -315,7 +315,7 @@ def _part_decoder(
         found = typed(raw)
         if found is None:
             return bytes(raw)
-        return (*found, bytes(raw) if needs_text(found[0]) else b"")
+        return (*found, bytes(raw) if _is_read_twice(found[0]) else b"")
 
     return decode
 

@@ -85,8 +85,6 @@ class Deployer(Record):
 class ManifestBuilder(SnapshotBuilder):
     """A SnapshotBuilder for manifests. It rejects unrendered templates and partial patches."""
 
-    _with_original = (*WITH_ORIGINAL, *MERGED, CronJob, Pod)
-
     def __init__(self, namespace: str, *, skips_patches: bool = False) -> None:
         super().__init__(namespace)
         self._skips_patches = skips_patches
@@ -97,6 +95,9 @@ class ManifestBuilder(SnapshotBuilder):
         self.keeps_malformed = False
         """Whether an object with a value of a wrong type is kept for the API server to refuse."""
         self.has_malformed = False
+
+    def _keeps_whole(self, kind: Kind) -> bool:
+        return kind.type in (*WITH_ORIGINAL, *MERGED, Pod)
 
     def _add_document(
         self, api_version: str, kind: str, value: Any, source: Source, name: str = ""

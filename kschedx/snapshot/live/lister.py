@@ -421,7 +421,7 @@ class Lister:
         items = page.items
         if kind.type in SUMMARIES:
             items = tuple(map(SUMMARIES[kind.type], items, _raw_page(body).items))
-        if kind.type in kinds.KEPT_WHOLE:
+        if kind.is_kept_whole:
             for key, item, raw in zip(keys, items, _raw_page(body).items, strict=True):
                 if kinds.keeps_original(item):
                     self.originals[kind.type, key] = bytes(raw)

@@ -86,7 +86,9 @@ def read_cluster(  # noqa: PLR0913 - what a command needs of the cluster
         if not ((with_operators and kind.listed) or lister.is_absent(kind))
     ]
     if events is None:  # only an explanation needs them
-        skipped += [kinds.BY_TYPE[CronJob], kinds.BY_TYPE[Lease]]
+        skipped.append(kinds.BY_TYPE[Lease])
+    if events is None and not with_operators:  # a change may write one
+        skipped.append(kinds.BY_TYPE[CronJob])
     wanted = (kind for kind in kinds.ALL if not kind.only and kind.source not in _ON_DEMAND)
     whole = _read_all(lister, (kind for kind in wanted if kind not in skipped))
     whole |= _read_all(lister, _gang_kinds(lister, whole))
