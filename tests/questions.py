@@ -111,7 +111,8 @@ def read_once(sources: Sequence[str], *, complete: bool = False, **options: Any)
     """Return what `read_files` returns, without reading a fixture or an example again."""
     is_fixed = all(source.startswith((str(FIXTURES), "example:")) for source in sources)
     if is_fixed and "added_to" not in options:
-        return _read_fixtures(tuple(sources), complete=complete)
+        keeps_unread = options.get("keeps_unread", False)
+        return _read_fixtures(tuple(sources), complete=complete, keeps_unread=keeps_unread)
     return read_files(sources, complete=complete, **options)
 
 

@@ -63,8 +63,8 @@ def test_a_folder_of_manifests_is_never_taken_for_a_support_bundle(
 
 
 def test_checking_nothing_is_an_error(here: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    template = {"spec": {"template": {"spec": pod_spec("1")}}}
-    spec = {"suspend": True, "jobTemplate": template}
+    template = {"spec": {"template": {"spec": pod_spec("1", restartPolicy="Never")}}}
+    spec = {"suspend": True, "schedule": "@daily", "jobTemplate": template}
     suspended = document("batch/v1", "CronJob", {"name": "nightly"}, spec=spec)
     write({"deploy/settings.yaml": CONFIG + suspended})
 

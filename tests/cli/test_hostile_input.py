@@ -177,6 +177,7 @@ TEMPLATE = {
     "metadata": {"labels": {"a": "b"}},
     "spec": {"containers": [{"name": "c", "image": "c"}]},
 }
+OF_JOB = TEMPLATE | {"spec": TEMPLATE["spec"] | {"restartPolicy": "Never"}}
 SELECTED = {"selector": {"matchLabels": {"a": "b"}}, "template": TEMPLATE}
 HUGE: dict[str, tuple[str, Raw]] = {
     "Deployment": ("apps/v1", {"replicas": MOST_REPLICAS, **SELECTED}),
@@ -188,7 +189,7 @@ HUGE: dict[str, tuple[str, Raw]] = {
     "ReplicaSet": ("apps/v1", {"replicas": MOST_REPLICAS, **SELECTED}),
     "Job": (
         "batch/v1",
-        {"parallelism": MOST_REPLICAS, "completions": MOST_REPLICAS, "template": TEMPLATE},
+        {"parallelism": MOST_REPLICAS, "completions": MOST_REPLICAS, "template": OF_JOB},
     ),
 }
 

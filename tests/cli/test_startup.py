@@ -89,6 +89,8 @@ def test_an_answer_loads_no_code_for_products_that_the_cluster_lacks() -> None:
         "kschedx.answers.admission",
         "kschedx.answers.excerpt_subject",
         "kschedx.answers.pod_groups",
+        "kschedx.api.served_kinds",
+        "kschedx.apiserver.server",
         "kschedx.autoscalers.karpenter.",
         "kschedx.cel",
         "kschedx.cluster.pod_groups",

@@ -3,10 +3,15 @@
     python -m tests.judges.slips rules SERVER...
     python -m tests.judges.slips record FILE SERVER...
     python -m tests.judges.slips judge FILE
+    python -m tests.judges.slips apply BINARIES COUNT SEED FOLDER [MANIFESTS]
+    python -m tests.judges.slips try FOLDER
 
 A SERVER is a folder with its programs, and after an @ the release that it is to emulate. `rules`
 writes the generated table of the package, and needs a server for each supported release. `record`
 sends each slip of samples.yaml as a dry run, and `judge` compares kschedx with that.
+
+`apply` deploys app.yaml or other manifests on a control plane of 1.34, and records what kubectl
+says to random slips in them. `try` compares `kschedx try` and `kschedx check` with that.
 """
 
 import contextlib
@@ -14,7 +19,7 @@ import sys
 from pathlib import Path
 
 from kschedx.apiserver import broken_rules
-from tests.judges.slips import compare, schema_rules
+from tests.judges.slips import compare, deployed, schema_rules
 from tests.judges.slips.cases import NAMESPACE
 from tests.judges.updates.server import api_server, minor_of
 
@@ -63,6 +68,19 @@ def judge(file):
     return int(has_failed)
 
 
+def apply(binaries, count, seed, folder, *manifests):
+    deployed.record(Path(binaries).resolve(), int(count), seed, Path(folder), *map(Path, manifests))
+    return 0
+
+
+def try_slips(folder):
+    found, refused = deployed.faults(Path(folder))
+    print(*(f"{fault}: {name}" for fault, names in found.items() for name in names), sep="\n")
+    print(f"{refused} refused:", ", ".join(f"{len(names)} {f}" for f, names in found.items()))
+    missed = found.pop("false OK")
+    return int(any(found.values()) or len(missed) > MAX_MISSED * refused)
+
+
 if __name__ == "__main__":
-    commands = {"rules": rules, "record": record, "judge": judge}
+    commands = {"rules": rules, "record": record, "judge": judge, "apply": apply, "try": try_slips}
     raise SystemExit(commands[sys.argv[1]](*sys.argv[2:]))

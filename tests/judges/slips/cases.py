@@ -79,6 +79,18 @@ def _fields_by_type():
     return fields
 
 
+def slips_of(sample, fields):
+    """Yield each slip in one object, with its description. `fields` may be added."""
+    for path, value, schema in _of_sample(sample)[1:]:
+        others = () if path in _FIXED else (None, *_other_values(value, schema))
+        slips = [(path, other) for other in others if other != value or other is None]
+        added = fields.get(schema.type, {}) if path not in _FIXED else {}
+        slips += (((*path, key), added[key]) for key in added if key not in value)
+        for place, other in slips:
+            text = "absent" if other is None else json.dumps(other)[:70]
+            yield f"{dotted(place)} = {text}", _with(sample, place, other)
+
+
 @cache
 def cases():
     """Return the samples and their slips by name."""
@@ -86,14 +98,7 @@ def cases():
     for sample in samples():
         title = f"{sample['kind']} {sample['metadata']['name']}"
         found[title] = sample
-        for path, value, schema in _of_sample(sample)[1:]:
-            others = () if path in _FIXED else (None, *_other_values(value, schema))
-            slips = [(path, other) for other in others if other != value or other is None]
-            added = fields.get(schema.type, {}) if path not in _FIXED else {}
-            slips += (((*path, key), added[key]) for key in added if key not in value)
-            for place, other in slips:
-                text = "absent" if other is None else json.dumps(other)[:70]
-                found[f"{title}: {dotted(place)} = {text}"] = _with(sample, place, other)
+        found |= {f"{title}: {text}": item for text, item in slips_of(sample, fields)}
     large = "x" * (1 << 21)
     for name, path in _LARGE.items():
         found[name] = _with(

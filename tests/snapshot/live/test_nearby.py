@@ -259,7 +259,7 @@ def test_simulations_and_check_read_nothing_that_only_explanations_need() -> Non
 
     read_cluster(server)
 
-    words = ("events", "leases", "cronjobs", "example.com")
+    words = ("events", "leases", "example.com")
     asked = [path for path in server.asked if any(word in path for word in words)]
     assert asked == ["/api/v1/events?limit=5000&fieldSelector=reason=FailedCreate"]
 
