@@ -37,8 +37,10 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _VALIDATES_SETS: Final = 34
 """The first release that validates the templates of a StatefulSet."""
-_PLACEHOLDER: Final = lazy_compile(r"\$[{(A-Z]|\{\{|<(path:[^>]+|[\w.-]+)>|ENC\[|ref\+\w+://")
-"""What envsubst, Flux, kustomize, templates, Argo CD's Vault plugin, SOPS and vals replace."""
+_PLACEHOLDER: Final = lazy_compile(
+    r"\$[{(A-Z]|[{#]\{|__[A-Z0-9_]{1,99}__|<(path:[^>]{1,999}|[\w. -]{1,99})>|ENC\[|ref\+\w{1,20}://"
+)
+"""What envsubst, Flux, templates, sed, Argo CD's Vault plugin, SOPS and vals replace."""
 
 
 def as_invalid(problem: Problem, fault: Fault = Fault.VALUE) -> InvalidField:
