@@ -18,8 +18,8 @@ from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.node import Node
 from kschedx.api.workloads.workload import RESTART_ANNOTATION, Rollable
-from kschedx.check.delivery import ManifestChange
 from kschedx.cluster.ownership import Owner, pods_of
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.scenarios.drain.kubectl import DrainOptions
 from kschedx.scenarios.drain.report import DrainOutcome
 from kschedx.scenarios.rollout.change import (

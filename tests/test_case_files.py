@@ -1,4 +1,4 @@
-"""No case file, and no key of one, goes unread."""
+"""Every case file is read by a test, and so is every key in it."""
 
 import ast
 from pathlib import Path

@@ -7,42 +7,31 @@ from functools import partial
 
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.setup import Setup, control_plane_of
-from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
 from kschedx.api.node import Node
 from kschedx.api.optional import QUEUE_LABEL
-from kschedx.api.workloads.workload import Rollable, Workload
-from kschedx.base.record import replace
 from kschedx.base.words import join_names
-from kschedx.check.additions import assumed_additions
-from kschedx.check.applied import Applied
 from kschedx.check.assumed_cluster import assumption, own_clusters, with_base, without_cluster_fixes
 from kschedx.check.baseline import with_current_names
-from kschedx.check.check import Simulators, compare_with_base, merge_both_cases, run_rules
-from kschedx.check.delivery import (
+from kschedx.check.check import compare_with_base, find, merge_both_cases
+from kschedx.check.fields import with_fields
+from kschedx.check.findings import Checked, CheckOutcome, Finding, worse_than
+from kschedx.check.rules import NOT_CHECKED, RULE_OF_TOPIC, is_error, outcome_of
+from kschedx.check.settings import CheckSettings
+from kschedx.cluster.missing_facts import assumed_no_quota
+from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.applying import Applied
+from kschedx.deploy.gitops.delivery import (
     ManifestChange,
-    UncheckedInput,
     find_unknown_removals,
     plan_delivery,
     unseen_deletions,
 )
-from kschedx.check.findings import Checked, CheckOutcome, Finding, worse_than
-from kschedx.check.pod_sets import resources_in
-from kschedx.check.rules.already_failing import AlreadyFailing
-from kschedx.check.rules.cannot_lose_a_node import CannotLoseANode
-from kschedx.check.rules.field_conflict import FieldConflict
-from kschedx.check.rules.not_checked import NotChecked
-from kschedx.check.rules.replicas_reset import ReplicasReset
-from kschedx.check.rules.risk import OtherRisk
-from kschedx.check.rules.table import RULE, is_error, outcome_of
-from kschedx.check.settings import CheckSettings
-from kschedx.check.suspects import with_fields
-from kschedx.check.targets import NEW
-from kschedx.cluster.missing_facts import assumed_no_quota
-from kschedx.cluster.ownership import Owner
-from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.targets import NEW
+from kschedx.deploy.operated.pod_sets import resources_in
 from kschedx.reports.check import CheckReport
-from kschedx.reports.upgrade import RolloutReport
-from kschedx.risks.risk import RiskCode
+from kschedx.risks.risk import RiskTopic, Verdict
+from kschedx.safety.assessed import Depth
+from kschedx.safety.manifests.additions import assumed_additions
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, Source
 
@@ -65,11 +54,11 @@ def check(  # noqa: PLR0913
     """
     settings = settings or CheckSettings()
     assumed = (assumption(snapshot),) if snapshot.assumed_nodes else ()
-    find = partial(_find, change=change, setup=setup, settings=settings, with_fixes=with_fixes)
-    new, in_base, applied = find(snapshot)
+    find_in = partial(_find, change=change, setup=setup, settings=settings, with_fixes=with_fixes)
+    new, in_base, applied = find_in(snapshot)
     for cluster, workloads in own_clusters(change, snapshot) if assumed else ():
         keys = {finding.key for finding in (*new, *in_base)}
-        more, known, _ = find(cluster)
+        more, known, _ = find_in(cluster)
         new += (each for each in more if each.object in workloads and each.key not in keys)
         in_base += (each for each in known if each.object in workloads and each.key not in keys)
     delivery = applied.delivery
@@ -79,7 +68,7 @@ def check(  # noqa: PLR0913
     )
     reported = worse_than(enabled, with_current_names(accepted, enabled, manifests.items))
     accepted_count = len(enabled) - len(reported)
-    reported = _without_repeated_risks(_without_refused_drops(reported))
+    reported = _without_repeated_risks(reported)
     if any(finding.suspects for finding in reported):
         reported = list(with_fields(reported, manifests))
     targets = (Checked(t.shown, t.place, t.change) for t in applied.targets)
@@ -92,9 +81,9 @@ def check(  # noqa: PLR0913
         for job in manifests.new_volcano_jobs(snapshot)
     )
     resources = (
-        each
+        Checked(ObjectName.of(item), manifests.source(item), difference)
         for resource_change in delivery.resources
-        for each in resource_change.checked(manifests)
+        for item, difference in resource_change.without_workload()
     )
     failing = {finding.object for finding in reported if is_error(finding)}
     limits = (
@@ -106,7 +95,7 @@ def check(  # noqa: PLR0913
         *(() if failing or not applied.targets else assumed_no_quota(snapshot)),
         *assumed_additions(applied, reported),
     )
-    judged = {finding.object for finding in new if finding.rule != NotChecked.code}
+    judged = {finding.object for finding in new if finding.rule != NOT_CHECKED}
     queued = (
         Checked(name, place, NEW)
         for name, place in _queued_resources(manifests)
@@ -129,7 +118,7 @@ def check(  # noqa: PLR0913
         in_base=len(settings.apply_to(in_base)),
         known=tuple(finding.message for finding in settings.apply_to(in_base)),
         compared_to_base=change.base is not None,
-        not_checked=tuple(sorted({f.object for f in new if RULE[f.rule].leaves_unchecked})),
+        not_checked=tuple(sorted({f.object for f in new if f.leaves_unchecked})),
         deleted=tuple(sorted(map(ObjectName.of, delivery.pruned))),
         seem_unchanged=delivery.seem_unchanged,
         limits=limits,
@@ -152,74 +141,56 @@ def _find(
         snapshot = with_base(snapshot, change.base, control_plane)
         control_plane = control_plane_of(setup, snapshot)
 
-    def simulate(
-        cluster: Snapshot,
-        *steps: Rollable,
-        also: Sequence[Workload] = (),
-        with_fixes: bool = False,
-        dip: int | None = None,
-    ) -> RolloutReport:
-        options = UpgradeOptions(
-            also=tuple(also),
-            new_pods=False,
-            undo=with_fixes,
-            fixes=with_fixes,
-            policies=False,
-            looks_ahead=False,
-            all_fixes=False,
-        )
-        dips = {} if dip is None else {Owner.of(steps[0]): dip}
-        return simulate_upgrade(cluster, steps, setup, replace(options, dips=dips), control_plane)
-
-    simulators = Simulators(control_plane, simulate, setup.version_assumed)
-    node_loss = settings.node_loss and CannotLoseANode.code not in settings.disabled
-    find = partial(
-        run_rules, simulators=simulators, with_node_loss=node_loss, with_fixes=with_fixes
+    node_loss = (
+        settings.node_loss and RULE_OF_TOPIC[RiskTopic.NODE_LOSS].code not in settings.disabled
     )
+    depth = Depth(order="worst", as_it_stands=True, node_loss=node_loss, with_fixes=with_fixes)
+    find_in = partial(find, control_plane, depth)
     delivery = plan_delivery(change, snapshot, control_plane.server)
-    findings, applied = find(delivery, unchecked_input=UncheckedInput.of(change))
+    findings, applied = find_in(delivery)
     about_input = [finding for finding in findings if finding.about_input]
     findings = [finding for finding in findings if not finding.about_input]
     if (removals := find_unknown_removals(delivery, change)) is not None:
         findings = merge_both_cases(
-            findings, find(removals.removing, with_fixes=False)[0], removals
+            findings, find_in(removals.removing, with_fixes=False)[0], removals
         )
-    new, in_base = compare_with_base(findings, change, delivery, find)
+    new, in_base = compare_with_base(findings, change, delivery, find_in)
     return [*_without_repeats(new), *about_input], in_base, applied
 
 
 def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
     """Yield the findings, but "already-failing" only if no other warns of those pods."""
-    others = (finding for finding in findings if finding.rule != AlreadyFailing.code)
+    others = (finding for finding in findings if finding.topic is not RiskTopic.ALREADY_FAILING)
     at_risk = CheckOutcome.AT_RISK
     named = {
         finding.object
         for finding in others
-        if RULE[finding.rule].stops_pods or outcome_of(finding) is at_risk
+        if finding.topic.stops_pods or outcome_of(finding) is at_risk
     }
     return (
         finding
         for finding in findings
-        if finding.rule != AlreadyFailing.code or finding.object not in named
+        if finding.topic is not RiskTopic.ALREADY_FAILING or finding.object not in named
     )
 
 
-def _without_refused_drops(findings: Sequence[Finding]) -> list[Finding]:
-    """Leave out "replicas-reset" beside a conflict, which says what forcing it would do."""
-    refused = {finding.object for finding in findings if finding.rule == FieldConflict.code}
-    return [f for f in findings if f.rule != ReplicasReset.code or f.object not in refused]
-
-
 def _without_repeated_risks(findings: Sequence[Finding]) -> list[Finding]:
-    """Leave out "risk" if another finding has that risk, or says that the change is refused."""
-    others = [finding for finding in findings if finding.rule != OtherRisk.code]
-    said = {risk.key for finding in others for risk in finding.risks}
-    refused = {each.object for each in others if RULE[each.rule].risk is RiskCode.REFUSED}
+    """Leave out the notes whose risk another finding has, or whose change is refused.
 
-    def is_new(finding: Finding) -> bool:
-        return finding.object not in refused and any(r.key not in said for r in finding.risks)
-
-    return [each for each in findings if each.rule != OtherRisk.code or is_new(each)]
+    A conflict says itself which replicas a forced apply would reset.
+    """
+    other_risk = RULE_OF_TOPIC[RiskTopic.OTHER].code
+    conflicts = {finding.object for finding in findings if finding.topic is RiskTopic.CONFLICT}
+    others = [
+        f
+        for f in findings
+        if f.rule != other_risk
+        if f.topic is not RiskTopic.RESET_REPLICAS or f.object not in conflicts
+    ]
+    said = {risk.key for finding in others for risk in finding.assessment.risks}
+    refused = {each.object for each in others if each.assessment.verdict is Verdict.REFUSED}
+    notes = (each for each in findings if each.rule == other_risk and each.object not in refused)
+    return others + [f for f in notes if any(risk.key not in said for risk in f.assessment.risks)]
 
 
 def _queued_resources(manifests: Manifests) -> Iterator[tuple[ObjectName, Source | None]]:

@@ -10,8 +10,8 @@ from kschedx.answers.finding_places import FindingPlaces
 from kschedx.api.release import Release
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_all, join_names, no_progress
-from kschedx.check.delivery import ManifestChange
 from kschedx.check.findings import CheckOutcome, Finding
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.reports.check import CheckReport, Coverage
 from kschedx.repository.accounts import parts_of
 from kschedx.repository.changed_files import unaccounted_files

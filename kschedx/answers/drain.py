@@ -24,7 +24,8 @@ from kschedx.fixes.edits.drains import not_cordoned
 from kschedx.reports.drain import DrainReport
 from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.risks.outcomes import change_outcome
-from kschedx.safety.assess import Assessed, assess
+from kschedx.safety.assess import assess
+from kschedx.safety.assessed import Assessed
 from kschedx.safety.options.drain_advice import last_check
 from kschedx.safety.options.options import Options
 from kschedx.scenarios.drain.analysis import created_pods

@@ -67,12 +67,13 @@ class EachCase(Record, dict=True):
         )
         return self._completed(report, cases, with_options=plan.fixes)
 
-    def failures(self, label: str | None, plan: FailurePlan) -> NodeCaseList:
+    def failures(self, each: str | None, plan: FailurePlan) -> NodeCaseList:
         """Fail each node, or each value of a label. With None, fail each node and each zone."""
-        is_by_node = label in (None, EACH_NODE, f"{EACH_NODE}s")
+        is_by_node = each in (None, EACH_NODE, f"{EACH_NODE}s")
+        label = None if is_by_node else each
         zones = {self.snapshot.all(Node)[name].labels.get(ZONE) for name in self.nodes} - {None}
-        if is_by_node:
-            label = ZONE if label is None and len(zones) > 1 else None
+        if each is None and len(zones) > 1:
+            label = ZONE
         fail = partial(failure_of_nodes, self._plane, self.snapshot)
         cases = [
             Case(name, (name,), fail((name,), plan)) for name in sorted(self.nodes) if is_by_node

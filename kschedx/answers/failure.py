@@ -19,7 +19,8 @@ from kschedx.reports.what_if import FailureReport
 from kschedx.risks.outcomes import failure_outcome
 from kschedx.risks.risk import ChangeOutcome
 from kschedx.rows.row import Label, Row
-from kschedx.safety.assess import Assessed, assess
+from kschedx.safety.assess import assess
+from kschedx.safety.assessed import Assessed
 from kschedx.scenarios.failure import Failure, SimulatedFailure
 from kschedx.scenarios.pods import name_pods
 from kschedx.simulate.control_plane import ControlPlane

@@ -15,7 +15,8 @@ from kschedx.risks.assessment import Assessment
 from kschedx.risks.fragility import Fragility
 from kschedx.risks.outcomes import change_outcome
 from kschedx.risks.risk import ChangeOutcome, Risk, RiskCode
-from kschedx.safety.assess import Assessed, Depth, assess
+from kschedx.safety.assess import assess
+from kschedx.safety.assessed import Assessed, Depth
 from kschedx.safety.fragility import fragility_of
 from kschedx.scenarios.drain.kubectl import NEEDED_OPTION, BlockReason, UnevictedPod
 from kschedx.scenarios.drain.maintenance import Maintenance

@@ -1,6 +1,6 @@
 """The options of an assessed change, for every command."""
 
-from kschedx.safety.assess import Assessed
+from kschedx.safety.assessed import Assessed
 from kschedx.safety.options.options import Options
 
 

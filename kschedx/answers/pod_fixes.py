@@ -471,7 +471,7 @@ class PodFixSearch(Record, dict=True):
 
         if (pods := ResourceFields.of(edit.owner, pod, cluster.snapshot).pods) is None:
             return None
-        from kschedx.check.pod_set_change import changed_template
+        from kschedx.deploy.operated.pod_set_change import changed_template
 
         spec = changed_template(PodTemplate(spec=pod.spec), None, pods).spec
         new = replace(pod, spec=with_copied_resources(pod.spec, spec))

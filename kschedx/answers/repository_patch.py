@@ -9,8 +9,8 @@ from kschedx.answers.finding_places import first_wish
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import has_hidden_characters, join_names
-from kschedx.check.delivery import ManifestChange
 from kschedx.check.findings import Finding, Severity
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.reports.check import CheckReport
 from kschedx.repository.clusters import Cluster
 from kschedx.repository.origins import Edits

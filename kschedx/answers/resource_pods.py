@@ -68,7 +68,7 @@ class ResourcePods(Record):
 
     def _lacking(self, snapshot: Snapshot, living: Sequence[Pod]) -> int:
         """Return how many more pods the resource asks for, if its kind keeps them running."""
-        from kschedx.check.pod_sets import pod_sets_of, resources_in, whole_of
+        from kschedx.deploy.operated.pod_sets import pod_sets_of, resources_in, whole_of
 
         owner = self.owner
         kind = kind_of(f"{owner.group}/", owner.kind)

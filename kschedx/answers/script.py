@@ -27,7 +27,8 @@ from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.reports.what_if import ScriptReport, TriedCommand
 from kschedx.risks.outcomes import change_outcome
 from kschedx.risks.risk import ChangeOutcome, RiskCode, Verdict
-from kschedx.safety.assess import Assessed, assess
+from kschedx.safety.assess import assess
+from kschedx.safety.assessed import Assessed
 from kschedx.safety.parts import script_in
 from kschedx.simulate.initial_state import SIMULATED_UID_PREFIX
 from kschedx.snapshot.snapshot import Snapshot
@@ -106,6 +107,8 @@ def _prediction(assessed: Assessed, run: SimulatedScript) -> str:
             else assessed.rollouts[0].prediction(assessed.effects)
         )
     subject = "the script" if run.commands[1:] else "the command"
+    if run.deferred and not assessed.effects:
+        return f"the pods of {few_names(list(map(str, run.deferred)))} would run"
     if ready := [
         event.at for event in run.world.events if event.code == "ready" and assessed.effects
     ]:

@@ -5,15 +5,13 @@ from typing import Final
 
 from kschedx.api.workloads.workload import Scalable
 from kschedx.base.record import replace
-from kschedx.check.delivery import ManifestChange
 from kschedx.check.findings import Finding, Severity
-from kschedx.check.rules.can_never_roll import CanNeverRoll
-from kschedx.check.rules.rollout_deadlock import RolloutDeadlock
-from kschedx.check.rules.unschedulable import Unschedulable
 from kschedx.check.settings import CheckSettings
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.reports.check import CheckReport
+from kschedx.risks.risk import RiskTopic
 
-_NEED_NODES: Final = (Unschedulable.code, RolloutDeadlock.code, CanNeverRoll.code)
+_NEED_NODES: Final = (RiskTopic.NO_NODE, RiskTopic.DEADLOCK, RiskTopic.NEVER_ROLLS)
 _MAX_NODES: Final = 200
 UNDEPLOYED: Final = "nothing in the repository deploys it; if you do, name its folder"
 
@@ -36,7 +34,7 @@ def for_any_number_of_nodes(
     check_with: Callable[[int], CheckReport],
 ) -> CheckReport:
     """Keep only those errors that `check_with` also finds with plenty of nodes."""
-    suspects = [finding for finding in report.findings if finding.rule in _NEED_NODES]
+    suspects = [finding for finding in report.findings if finding.topic in _NEED_NODES]
     if not suspects:
         return report
     # Each pod that waits or runs may need a node of its own, and so may its successor.
@@ -45,10 +43,10 @@ def for_any_number_of_nodes(
         max(replicas, default=0) + report.node_count + sum(finding.amount for finding in suspects)
     )
     findings = check_with(min(2 * pods, _MAX_NODES)).findings
-    failing = {finding.object for finding in findings if finding.rule in _NEED_NODES}
+    failing = {finding.object for finding in findings if finding.topic in _NEED_NODES}
 
     def passes(finding: Finding) -> bool:
-        return finding.rule in _NEED_NODES and finding.object not in failing
+        return finding.topic in _NEED_NODES and finding.object not in failing
 
     return with_warnings(
         report, settings, passes, "it works with more nodes than the check assumes"

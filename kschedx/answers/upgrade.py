@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Final
 
 from kschedx.answers.limited import with_work_limit
 from kschedx.answers.options import options_of
@@ -12,8 +11,7 @@ from kschedx.api.meta import Object
 from kschedx.api.workloads.workload import Rollable, Workload, as_rollable
 from kschedx.base.errors import KschedxError
 from kschedx.base.parallel import ParallelMap, map_sequentially
-from kschedx.base.record import Record, field, replace
-from kschedx.check.findings import Suspect
+from kschedx.base.record import field, replace
 from kschedx.cluster.clock import Timing, format_duration
 from kschedx.cluster.mutations.addition import assumptions_on
 from kschedx.cluster.mutations.new_pod import assumption_on_webhooks
@@ -25,11 +23,10 @@ from kschedx.cluster.references import ObjectName
 from kschedx.fixes import checks
 from kschedx.reports.settled import OnSettled, Settled, ignore_unfinished
 from kschedx.reports.upgrade import RolloutReport
-from kschedx.risks.assessment import Assessment
-from kschedx.risks.outcomes import change_outcome
-from kschedx.risks.risk import ChangeOutcome
 from kschedx.rows.row import Row, in_label_order
-from kschedx.safety.assess import Assessed, Depth, assess
+from kschedx.safety.assess import assess
+from kschedx.safety.assessed import Assessed, Depth
+from kschedx.safety.assessed_rollout import AssessedRollout
 from kschedx.safety.options.options import Options
 from kschedx.scenarios.rollout.analysis import RolloutAnalysis
 from kschedx.scenarios.rollout.assumptions import assumption_on_grace, plain_assumptions
@@ -39,8 +36,6 @@ from kschedx.scenarios.rollout.change import (
 from kschedx.scenarios.rollout.deadlock import DeadlockCause
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.policies import compare_policies
-from kschedx.scenarios.rollout.report import RolloutOutcome
-from kschedx.scenarios.rollout.stuck_rollout import StuckRollout
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.rollout import Rollout
 from kschedx.simulate.unready_pods import Recovery
@@ -49,17 +44,7 @@ from kschedx.snapshot.snapshot import Snapshot
 NO_NEW_PODS = "no other pods are created during the rollout"
 
 
-_OUTCOMES: Final = {
-    ChangeOutcome.STUCK: RolloutOutcome.DEADLOCK,
-    ChangeOutcome.AT_RISK: RolloutOutcome.AT_RISK,
-    ChangeOutcome.NOT_CHECKED: RolloutOutcome.NOT_CHECKED,
-    ChangeOutcome.HELD: RolloutOutcome.HELD,
-    ChangeOutcome.COMPLETES: RolloutOutcome.COMPLETES,
-}
-"""The names under which a rollout's outcomes are published."""
-
-
-class UpgradeOptions(Record):
+class UpgradeOptions(Depth, kw_only=True):
     """The options of a rollout simulation, including which further analyses to run."""
 
     timing: Timing = field(default_factory=Timing)
@@ -69,24 +54,10 @@ class UpgradeOptions(Record):
 
     They are applied in the order of this list. The list may include the simulated workload itself.
     """
-    dips: Mapping[Owner, int] = field(default_factory=dict)
-    """The replicas that the apply leaves a workload, until its autoscaler raises them again."""
     rows: tuple[Row, ...] = ()
     """The rows on side effects of the change, such as deleted objects, and on what is unknown."""
     assumptions: tuple[str, ...] = ()
     """Further assumptions about the change. Text output shows them only with --details."""
-    before: Snapshot | None = None
-    """The cluster before the other objects of the manifests were applied."""
-    known: Assessment = Assessment()
-    """The risks and doubts of applying them."""
-    looks_ahead: bool = True
-    """Whether to test the next restart, rollout and drain."""
-    order: str = "both"
-    """Which order of events to simulate: the "worst" case, the "best" case or "both"."""
-    new_pods: bool = True
-    """Whether to check if a pod that is created during the rollout could block it."""
-    undo: bool = True
-    """Whether to simulate restoring the old template if the rollout gets stuck."""
     fixes: bool = True
     all_fixes: bool = True
     """Whether to search also for the fixes that a card does not show."""
@@ -103,15 +74,7 @@ class UpgradeOptions(Record):
 
     @property
     def depth(self) -> Depth:
-        return Depth(
-            self.order,
-            self.new_pods,
-            self.undo,
-            self.looks_ahead,
-            self.dips,
-            self.before,
-            self.known,
-        )
+        return replace(self, with_fixes=self.fixes)
 
 
 @with_work_limit
@@ -155,27 +118,21 @@ def simulate_upgrade(
 
 def rollout_report(assessed: Assessed, setup: Setup, options: UpgradeOptions) -> RolloutReport:
     """Return the report on the rollout with the worst outcome in an assessed change."""
-    analysis = assessed.rollouts[0]
+    rollout = AssessedRollout(assessed)
+    analysis, worst = rollout.analysis, rollout.worst
     simulated, stuck, old = analysis.worst, analysis.stuck, analysis.stored
     snapshot, scheduler = simulated.rollout.snapshot, analysis.scheduler
-    summary = assessed.summaries[simulated.owner]
-    outcome = _OUTCOMES[change_outcome(summary.assessment)]
-    worst = analysis.run_with_undo if options.undo else analysis.run
-    wait = simulated.lasting_wait if outcome is RolloutOutcome.HELD else None
     return RolloutReport(
         assessment=assessed.assessment,
         prediction=analysis.prediction(assessed.effects),
-        cause=summary.cause or assessed.assessment.reason,
-        symptom=summary.symptom,
+        cause=rollout.cause,
+        symptom=rollout.summary.symptom,
         rows=assessed.rows(*shared_rows(options, snapshot, setup)),
         outlook=assessed.outlook,
-        effects=() if worst.is_refused else assessed.effects,
-        preempts=any(
-            e.code == "preempts" and e.workload == simulated.owner for e in simulated.events
-        ),
+        effects=rollout.effects,
         under_way=analysis.is_under_way,
-        needs_recovery=bool(simulated.doubted_pods),
-        waits_outside=wait is not None,
+        needs_recovery=rollout.needs_recovery,
+        waits_outside=rollout.waits_outside,
         key_events=DeadlockCause(simulated, worst, stuck.new_pod).key_events(),
         workload=ObjectName.of(simulated.item),
         change=differences(old, simulated.item) if old else ("new",),
@@ -185,7 +142,7 @@ def rollout_report(assessed: Assessed, setup: Setup, options: UpgradeOptions) ->
         written_from_source=simulated.controller.written_from_source,
         scheduler=scheduler.name,
         version_assumed=setup.version_assumed and scheduler is setup.scheduler,
-        outcome=outcome,
+        outcome=rollout.outcome,
         worst=worst,
         best=describe(analysis.best) if analysis.has_both_ends else None,
         search=assessed.search,
@@ -219,20 +176,12 @@ def rollout_with_options(
         check=found.or_check(check).check,
         already_pending=min(pending, default=""),
         rows=in_label_order((*report.rows, *filter(None, [found.later_obstacle]))),
-        suspects=_suspects(stuck),
         avoid=found.avoid,
         failed_edits=found.failed,
         policies=compare_policies(stuck, report.outcome)
         if options.policies and options.all_fixes and is_comparable
         else (),
     )
-
-
-def _suspects(stuck: StuckRollout) -> tuple[Suspect, ...]:
-    from kschedx.check.suspects import of_diagnosis
-
-    found = None if stuck.run.thieves else stuck.pending  # another pod is at fault then
-    return () if found is None else of_diagnosis(found.diagnosis, found.evidence)
 
 
 def shared_rows(options: UpgradeOptions, snapshot: Snapshot, setup: Setup) -> tuple[Row, ...]:

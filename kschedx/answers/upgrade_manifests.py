@@ -9,30 +9,30 @@ from kschedx.api.workloads.workload import Rollable, runs_to_completion
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.words import as_sentence, join_names
-from kschedx.check.applied import apply_non_workloads
-from kschedx.check.delivery import (
+from kschedx.cluster.ownership import Owner
+from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.applying import apply_non_workloads
+from kschedx.deploy.gitops.delivery import (
     Delivery,
     ManifestChange,
     UncheckedInput,
     find_unknown_removals,
     plan_delivery,
 )
-from kschedx.check.delivery_risks import dropped_replicas, removed_workloads
-from kschedx.check.refusals import (
-    conflict_message,
-    invalid_fields,
-    refusal_message,
-    refusals_with_fixes,
-)
-from kschedx.check.targets import NEW, CheckTarget
-from kschedx.cluster.ownership import Owner
-from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.targets import NEW, Target
 from kschedx.fixes.fix import Fix
 from kschedx.reports.simulation import is_warning
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary, unchecked_objects
 from kschedx.risks.assessment import Assessment
 from kschedx.risks.risk import Doubt, Verdict
 from kschedx.rows.row import Label, Row, in_label_order
+from kschedx.safety.manifests.refusals import (
+    conflict_of,
+    invalid_fields,
+    refusal_message,
+    refusals_with_fixes,
+)
+from kschedx.safety.manifests.replicas import dropped_replicas, unsimulated_risks
 from kschedx.scenarios.rollout.report import RolloutOutcome
 from kschedx.scenarios.summary import Summary
 from kschedx.snapshot.kinds import ROLLABLE_KINDS
@@ -91,7 +91,8 @@ def simulate_manifests(
     completing = {name for name, outcome in _outcomes(answer).items() if not outcome.stops}
     reasons = {
         t.shown: Summary(
-            "the upgrade may fail with a conflict", (Row(Label.WHY, conflict_message(t)),)
+            "the upgrade may fail with a conflict",
+            (Row(Label.WHY, f"{t.conflicts} needs --force-conflicts: {conflict_of(t).label}"),),
         )
         for t in delivery.targets
         if t.conflicts and t.shown in completing
@@ -139,7 +140,7 @@ def _one_off_objects(delivery: Delivery) -> list[ObjectName]:
     return list(dict.fromkeys((*(ObjectName.of(h.item) for h in delivery.manifests.hooks), *new)))
 
 
-def _changed_workloads(delivery: Delivery) -> list[CheckTarget]:
+def _changed_workloads(delivery: Delivery) -> list[Target]:
     """Return the workloads that the manifests create or change, in manifest order.
 
     Kinds without rollouts, such as Jobs, are left out.
@@ -193,12 +194,10 @@ def _refusals(delivery: Delivery, selection: Selection, setup: Setup) -> Iterato
     named = None if selection.stored is None else ObjectName.of(selection.stored)
     is_refused = any(target.refused for target in delivery.targets)
     control_plane = control_plane_of(setup, delivery.before) if is_refused else None
-    for name, refused, fix in refusals_with_fixes(delivery, control_plane):
+    invalid = ((name, refused, None) for name, refused in invalid_fields(delivery))
+    for name, refused, fix in (*refusals_with_fixes(delivery, control_plane), *invalid):
         if named in (None, name):
             yield f"{name}: {refusal_message(refused, fix)}"
-    for name, refused in invalid_fields(delivery):
-        if named in (None, name):
-            yield f"{name}: {refusal_message(refused)}"
 
 
 def _simulate_delivery(
@@ -225,7 +224,7 @@ def _simulate_delivery(
         before=delivery.before,
         known=Assessment.of(
             (
-                *removed_workloads(delivery),
+                *unsimulated_risks(delivery),
                 *(r for t in delivery.targets for r in dropped_replicas(t)),
             )
         ),

@@ -16,21 +16,21 @@ from kschedx.api.workloads.workload import Rollable
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
-from kschedx.check.delivery import ManifestChange
-from kschedx.check.pod_sets import resources_in
-from kschedx.check.refusals import refusal_message
 from kschedx.cluster.operated.places import Place
 from kschedx.cluster.operated.pod_requests import raised_limits, refused_request
 from kschedx.cluster.operated.pod_sets import with_value
 from kschedx.cluster.operators import Operated, operator_of_pod
 from kschedx.cluster.ownership import labelled_owner, unread_owner, users_of_template, why_unread
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.delivery import ManifestChange
+from kschedx.deploy.operated.pod_sets import resources_in
 from kschedx.ecosystem.compared_operators import COMPARED
 from kschedx.ecosystem.custom_resources import pod_making_kind
 from kschedx.ecosystem.operators import NO_SCALE_DOWN, OWNER_KINDS, RESOURCES
 from kschedx.ecosystem.pod_replacement import PARTS, REPLACEMENTS
 from kschedx.reports.settled import Settled
 from kschedx.reports.upgrade import CANNOT_SIMULATE, RolloutList, RolloutReport
+from kschedx.safety.manifests.refusals import refusal_message
 from kschedx.scenarios.rollout.change import (
     default_change,
     rollables,

@@ -65,11 +65,6 @@ def schema_of(api_version: str, kind: str) -> Schema:
     return _parsed(name) if name in _types() else ANY
 
 
-def type_names() -> list[str]:
-    """Return the names of all kinds, such as "apps/v1/Deployment", and of their parts."""
-    return list(_types())
-
-
 @cache
 def _parsed(text: str) -> Schema:
     name, *options = text.split(";")

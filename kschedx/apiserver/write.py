@@ -58,10 +58,6 @@ class Write(Record):
         return self.compare()
 
     @property
-    def schema(self) -> Schema:
-        return schema_in(self.after or self.before or {})
-
-    @property
     def refusals(self) -> list[InvalidField]:
         return [
             each for each in self.problems if each.is_certain and each.fault is not Fault.OF_PODS

@@ -155,7 +155,7 @@ class KarpenterAnswers(Autoscaler):
         if (node := planned.new_node_for(pod)) is None:
             return self._declined(base, pod, planning)
         if label := self._doubtful_label(node):
-            why = Reason(Why.LABEL_NOT_KNOWN, (label,))
+            why = Why.LABEL_NOT_KNOWN.of(label=label)
             return replace(base, answers=(GroupAnswer(node.template.name, why, decided=False),))
         new, rejected = _new_node(node, pod), self._scheduler_rejection(node, pod)
         failed = self._launches.failure_for(pod.key, node.template.name)
@@ -169,12 +169,12 @@ class KarpenterAnswers(Autoscaler):
     def _declined(self, base: ScaleUp, pod: Pod, planning: _Planning) -> ScaleUp:
         planned, snapshot, karpenter = planning.deciding(pod), planning.snapshot, self._karpenter
         if pod.key in planned.rejected and (unread := unread_kind(pod, snapshot)):
-            why = Reason(Why.KIND_NOT_READ, (unread,))
+            why = Why.KIND_NOT_READ.of(kind=unread)
             unknown = (GroupAnswer(name, why, decided=False) for name in snapshot.all(NodePool))
             return replace(base, answers=tuple(unknown))
         if reason := _why_ignored(planned, pod, snapshot):
             is_expected = reason.why is Why.EXPECTED_ON
-            if is_expected and reason.values[0] not in self._launches.snapshot.all(Node):
+            if is_expected and reason.values["node"] not in self._launches.snapshot.all(Node):
                 # The two disagree about a simulated node, whose real labels may be others.
                 unknown = (GroupAnswer(each.name, reason, decided=False) for each in base.own_pools)
                 return replace(base, answers=tuple(unknown))
@@ -259,7 +259,7 @@ class KarpenterAnswers(Autoscaler):
         new = node_of(node, next(new_names(self._cluster)))
         larger = self._cluster.with_objects([new, *first_pods(new, NodeView(new), self._cluster)])
         why = rejection(pod, new.name, larger, self._scheduler)
-        return why and Reason(Why.SCHEDULER_REJECTS, (why,))
+        return why and Why.SCHEDULER_REJECTS.of(reason=why)
 
     def _starting_machines(self, planned: Plan, pods: Sequence[Pod]) -> Mapping[str, StateNode]:
         """Return the node or NodeClaim that is starting for each of these pods that has one.
@@ -312,14 +312,14 @@ def _why_ignored(planned: Plan, pod: Pod, snapshot: Snapshot) -> Reason | None:
     if why == messages.AVOIDS_KARPENTER:
         return Reason(Why.AVOIDS_KARPENTER)
     if why:
-        return Reason(Why.INVALID_POD, (messages.rejection(pod, snapshot, label_help=""),))
+        return Why.INVALID_POD.of(error=messages.rejection(pod, snapshot, label_help=""))
     if pod.key in planned.not_considered:
         is_nominated = pod.status.nominated_node_name
         return Reason(Why.AWAITS_PREEMPTION) if is_nominated else IGNORES_DAEMON_PODS
     for name, pods in planned.existing.items():
         if any(each.key == pod.key for each in pods):
-            return Reason(Why.EXPECTED_ON, (name,))
+            return Why.EXPECTED_ON.of(node=name)
     refused = planned.refused.get(pod.key)
     if refused is not None and refused.overall is not None and not planned.skipped:
-        return Reason(Why.QUOTED, (messages.refusal_text(refused.overall),))
+        return Why.QUOTED.of(text=messages.refusal_text(refused.overall))
     return None

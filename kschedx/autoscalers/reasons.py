@@ -3,44 +3,45 @@
 from __future__ import annotations
 
 import enum
+from collections.abc import Mapping
 from enum import auto
 
-from kschedx.base.record import Record
+from kschedx.base.record import Record, field
 from kschedx.engine.causes.cause import Cause
 
 
 class Why(enum.Enum):
-    """The kinds of reasons. Each comment lists the values of a `Reason` of that kind."""
+    """The kinds of reasons. The words for each name the values that it needs."""
 
-    QUOTED = auto()  # the text of the autoscaler or of the scheduler
-    CAUSE = auto()  # the scheduler's cause
+    QUOTED = auto()
+    CAUSE = auto()
 
     # The pod
     DAEMON_POD = auto()
     AWAITS_PREEMPTION = auto()
     AVOIDS_KARPENTER = auto()
-    INVALID_POD = auto()  # Karpenter's error
-    EXPECTED_ON = auto()  # node
+    INVALID_POD = auto()
+    EXPECTED_ON = auto()
     EXPENDABLE = auto()
-    ROOM_OF_EXPENDABLE = auto()  # node
+    ROOM_OF_EXPENDABLE = auto()
 
     # Cluster Autoscaler as a whole
     CLUSTER_UNHEALTHY = auto()
     INITIALIZING = auto()
-    STILL_INITIALIZING = auto()  # seconds
+    STILL_INITIALIZING = auto()
 
     # What is not known
     POOL_NOT_READ = auto()
-    KIND_NOT_READ = auto()  # kind
-    ZONES_NOT_READ = auto()  # the kind and the name of the node class
-    LABEL_NOT_KNOWN = auto()  # label
-    OTHER_PROVIDER = auto()  # API group
+    KIND_NOT_READ = auto()
+    ZONES_NOT_READ = auto()
+    LABEL_NOT_KNOWN = auto()
+    OTHER_PROVIDER = auto()
     STATUS_NOT_READ = auto()
-    GROUPS_ON_DEMAND = auto()  # the product that creates them
+    GROUPS_ON_DEMAND = auto()
     MAY_BE_UNMANAGED = auto()
-    NODES_DIFFER = auto()  # the scheduler's reason
-    ZONE_BY_CHANCE = auto()  # number of zones, those that suit the pod
-    MAY_TAKE_STARTING = auto()  # the reason AT_MAXIMUM, number of starting nodes
+    NODES_DIFFER = auto()
+    ZONE_BY_CHANCE = auto()
+    MAY_TAKE_STARTING = auto()
     WINNER_UNKNOWN = auto()
 
     # A node group without a node to copy
@@ -48,72 +49,72 @@ class Why(enum.Enum):
     NO_READY_NODE = auto()
     NODES_NOT_MATCHED = auto()
     FIRST_NODES_STARTING = auto()
-    IN_OTHER_ZONE = auto()  # zone
+    IN_OTHER_ZONE = auto()
     OTHER_POOL_SELECTED = auto()
-    TAINT_IN_EVENTS = auto()  # key, value
+    TAINT_IN_EVENTS = auto()
 
     # A node group that Cluster Autoscaler skips
     UNMANAGED = auto()
     UNHEALTHY = auto()
-    AT_MAXIMUM = auto()  # number of nodes, and the pool if its zones share that
+    AT_MAXIMUM = auto()
     BACKOFF_FOR_TIMEOUT = auto()
-    BACKOFF_FOR_QUOTA = auto()  # error code
-    BACKOFF_FOR_STOCK = auto()  # error code
-    BACKOFF_FOR_FAULT = auto()  # error code
-    SKIPPED_BUT_SUITS = auto()  # one of the reasons above, the group's size, its maximum
+    BACKOFF_FOR_QUOTA = auto()
+    BACKOFF_FOR_STOCK = auto()
+    BACKOFF_FOR_FAULT = auto()
+    SKIPPED_BUT_SUITS = auto()
 
     # A node group whose new nodes do not take the pod
-    NEW_NODE_REJECTS = auto()  # the scheduler's reason
+    NEW_NODE_REJECTS = auto()
     REJECTS_AFTER_OTHERS = auto()
-    FILLED_BY_OTHERS = auto()  # as for AT_MAXIMUM
+    FILLED_BY_OTHERS = auto()
 
     # A NodePool that Karpenter skips
     STATIC = auto()
     BEING_DELETED = auto()
     NO_KNOWN_TYPES = auto()
     ALL_TYPES_FILTERED_OUT = auto()
-    NO_SUBNET = auto()  # the zones that it allows, the zones of its subnets
-    TOO_FEW_VALUES = auto()  # labels
-    NOT_READY = auto()  # the message of a condition, or the reason CONDITION
-    CONDITION = auto()  # type, reason or status
-    ONCE_READY = auto()  # the reason NOT_READY
+    NO_SUBNET = auto()
+    TOO_FEW_VALUES = auto()
+    NOT_READY = auto()
+    CONDITION = auto()
+    ONCE_READY = auto()
 
     # A NodePool that rejects the pod
-    UNTOLERATED = auto()  # taints
-    POD_LABEL_UNDEFINED = auto()  # label
-    VOLUME_LABEL_UNDEFINED = auto()  # label
-    POD_LABEL_CLASH = auto()  # label, wanted values, offered values
-    VOLUME_LABEL_CLASH = auto()  # label, wanted values, offered values
-    VALUES = auto()  # values
-    IN = auto()  # values
-    NOT_IN = auto()  # values
-    NODE_LIMIT = auto()  # limit
-    LIMIT_OF_ZERO = auto()  # resource, limit
-    LIMIT = auto()  # resource, limit, amount in use, amount of the smallest type
-    LIMIT_FOR_POD = auto()  # the same, with the smallest type that is large enough
+    UNTOLERATED = auto()
+    POD_LABEL_UNDEFINED = auto()
+    VOLUME_LABEL_UNDEFINED = auto()
+    POD_LABEL_CLASH = auto()
+    VOLUME_LABEL_CLASH = auto()
+    VALUES = auto()
+    IN = auto()
+    NOT_IN = auto()
+    NODE_LIMIT = auto()
+    LIMIT_OF_ZERO = auto()
+    LIMIT = auto()
+    LIMIT_FOR_POD = auto()
     LIMITS = auto()
     TOO_MANY_VOLUMES = auto()
-    NO_DOMAIN = auto()  # rule, label, reasons DOMAIN_HAS
-    DOMAIN_HAS = auto()  # domain, number of pods
+    NO_DOMAIN = auto()
+    DOMAIN_HAS = auto()
     NO_PLACE = auto()
     RESERVATION_HELD = auto()
     HOST_PORT = auto()
-    NO_TYPE_HAS = auto()  # requirement
-    NO_TYPE_HAS_ALL = auto()  # number of types
-    NOT_FOR_SALE = auto()  # capacity types, zones, the zones with an offering
-    RESOURCE_UNKNOWN = auto()  # resource
-    TOO_LARGE = auto()  # resource, request, that of DaemonSets, allocatable of the largest type
+    NO_TYPE_HAS = auto()
+    NO_TYPE_HAS_ALL = auto()
+    NOT_FOR_SALE = auto()
+    RESOURCE_UNKNOWN = auto()
+    TOO_LARGE = auto()
     TOO_LARGE_TOGETHER = auto()
 
     # A new node that does not help
-    SOLD_OUT = auto()  # capacity types, number of launches, known words of the error
-    LAUNCHES_FAILED = auto()  # NodePool, error
-    NEVER_JOINED = auto()  # NodePool, no error
-    SCHEDULER_REJECTS = auto()  # the scheduler's reason
+    SOLD_OUT = auto()
+    LAUNCHES_FAILED = auto()
+    NEVER_JOINED = auto()
+    SCHEDULER_REJECTS = auto()
     TAKEN_BY_OTHERS = auto()
-    NODE_IS_LATE = auto()  # seconds
-    NONE_HAS_JOINED = auto()  # seconds
-    BROKEN = auto()  # the state of the autoscaler
+    NODE_IS_LATE = auto()
+    NONE_HAS_JOINED = auto()
+    BROKEN = auto()
 
     # Remedies that no edit can make
     GROUP_PER_ZONE = auto()
@@ -126,9 +127,19 @@ class Why(enum.Enum):
     AWAITS_LAUNCH = auto()
     MISLEADING_EVENT = auto()
 
+    def of(self, **values: _Value) -> Reason:
+        """Return a reason of this kind, such as `Why.IN_OTHER_ZONE.of(zone="a")`."""
+        return Reason(self, values)
+
 
 class Reason(Record):
     """A kind of reason, with the names and amounts that it is about."""
 
     why: Why
-    values: tuple[str | int | Cause | Reason | tuple[str | Reason, ...], ...] = ()
+    values: Mapping[str, _Value] = field(default_factory=dict)
+
+    def __hash__(self) -> int:
+        return hash((self.why, *self.values.items()))
+
+
+_Value = str | int | Cause | Reason | tuple[str | Reason, ...]

@@ -16,9 +16,9 @@ def rejection(pod: Pod, node: str, cluster: ClusterView, scheduler: Scheduler) -
         rules = scheduler.rules(cluster.view(pod), cluster)
         return first_cause(rules.verdicts_on(cluster.nodes[node]))
     except CycleError as error:
-        return Reason(Why.QUOTED, (str(error),))
+        return Why.QUOTED.of(text=str(error))
 
 
 def first_cause(verdicts: Iterable[PluginResult]) -> Reason | None:
     """Return the first cause of these verdicts; None if there is none."""
-    return next((Reason(Why.CAUSE, (cause,)) for each in verdicts for cause in each.causes), None)
+    return next((Why.CAUSE.of(cause=cause) for each in verdicts for cause in each.causes), None)

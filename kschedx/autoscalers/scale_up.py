@@ -135,7 +135,7 @@ class ScaleUp(Record):
         """The limit or failure that stops the autoscaler from adding a node; None if none does."""
         if self.node is not None:
             failure = self.trouble if self.retries else None
-            return obstacle_in(str(failure.values[-1])) if failure else None
+            return obstacle_in(str(failure.values.get("error", ""))) if failure else None
         nearest = self.nearest
         return nearest.obstacle if nearest is not None and not self.reason else None
 

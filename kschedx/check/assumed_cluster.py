@@ -18,15 +18,17 @@ from kschedx.api.selectors import IN, NodeSelectorTerm, Requirement, SelectorErr
 from kschedx.api.storage import PersistentVolumeClaim, PersistentVolumeClaimSpec, StorageClass
 from kschedx.base.record import replace
 from kschedx.base.words import format_count
-from kschedx.check.applied import apply
-from kschedx.check.delivery import ManifestChange, plan_delivery
-from kschedx.check.findings import Finding, manual_fixes
+from kschedx.check.findings import Finding
+from kschedx.cluster.claims import named_claims
 from kschedx.cluster.mutations.mutation import containers_of
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import templates_of
 from kschedx.cluster.placement import HOSTNAME, ZONE, RequiredNodeAffinity
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.applying import Applying
+from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
 from kschedx.ecosystem.deploy_tools import RELEASE_NAME
+from kschedx.safety.advice import manual_fixes
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.controllers.persistent_volumes import bind_immediate_claims
 from kschedx.snapshot import kinds
@@ -122,7 +124,7 @@ def _has_partner(pod: Pod, among: Iterable[Pod]) -> bool:
 def with_base(cluster: Snapshot, base: Manifests, control_plane: ControlPlane) -> Snapshot:
     """Return the assumed cluster once the base is installed in it."""
     delivery = plan_delivery(ManifestChange(base), cluster, control_plane.server)
-    applied = apply(delivery, control_plane, with_fixes=False)
+    applied = Applying.of(delivery, control_plane).simulate()
     after = replace(applied.after, unread=cluster.unread)
     if not any(b"# Source: " in text for text in base.texts.values()):  # as helm template writes
         return after
@@ -177,11 +179,9 @@ def _named_by(pod: Pod) -> Iterator[Object]:
         yield PriorityClass(metadata=ObjectMeta(spec.priority_class_name), value=spec.priority or 0)
     if spec.runtime_class_name:
         yield RuntimeClass(metadata=ObjectMeta(spec.runtime_class_name))
-    for claim in filter(None, (volume.persistent_volume_claim for volume in spec.volumes)):
+    for name in named_claims(spec):
         shared = PersistentVolumeClaimSpec(access_modes=("ReadWriteMany",))
-        yield PersistentVolumeClaim(
-            metadata=ObjectMeta(claim.claim_name, pod.namespace), spec=shared
-        )
+        yield PersistentVolumeClaim(metadata=ObjectMeta(name, pod.namespace), spec=shared)
 
 
 def _pools(pods: Iterable[Pod]) -> list[_Choices]:

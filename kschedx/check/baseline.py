@@ -77,16 +77,15 @@ def with_current_names(
 def _finding(entry: Any, name: str, index: int) -> Finding:
     if not isinstance(entry, dict):
         raise _wrong(name, f"accepted[{index}] is not an object")
-    texts = {}
-    for field in ("rule", "kind", "namespace", "name", "about"):
-        texts[field] = entry.get(field, "")
-        if not isinstance(texts[field], str):
+    texts = {key: entry.get(key, "") for key in ("rule", "kind", "namespace", "name", "about")}
+    for field, text in texts.items():
+        if not isinstance(text, str):
             raise _wrong(name, f"accepted[{index}].{field} is not a string")
     amount = entry.get("amount", 1)
     if not isinstance(amount, int) or isinstance(amount, bool):
         raise _wrong(name, f"accepted[{index}].amount is not an integer")
     shown = ObjectName(texts["kind"], texts["namespace"], texts["name"])
-    return Finding(texts["rule"], shown, "", about=texts["about"], amount=amount)
+    return Finding(shown, "", rule=texts["rule"], about=texts["about"], amount=amount)
 
 
 def _wrong(name: str, what: str) -> KschedxError:

@@ -1,35 +1,27 @@
-"""Runs all rules on a set of manifests, and compares the findings with those for the base."""
+"""Turns the assessment of manifests into findings, and compares these with those of the base."""
 
-from collections.abc import Callable, Collection, Sequence
-from itertools import islice
+from collections.abc import Callable, Sequence
+from typing import Any
 
-from kschedx.api.workloads.workload import Workload
-from kschedx.base.record import Record, replace
-from kschedx.check.applied import Applied, apply
-from kschedx.check.delivery import (
+from kschedx.base.record import replace
+from kschedx.check.fields import places_of, with_fields
+from kschedx.check.findings import Finding, worse_than
+from kschedx.check.rules import NOT_CHECKED, finding_of, findings_of, is_error
+from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.applying import Applied, Applying
+from kschedx.deploy.gitops.delivery import (
     Delivery,
     ManifestChange,
-    UncheckedInput,
     UnknownRemovals,
     plan_delivery,
 )
-from kschedx.check.findings import Finding, worse_than
-from kschedx.check.hooks import check_hooks
-from kschedx.check.next_rollout import NEXT_ROLLOUT
-from kschedx.check.rollouts import Simulate
-from kschedx.check.rules.already_failing import AlreadyFailing
-from kschedx.check.rules.blocks_drain import BlocksDrain
-from kschedx.check.rules.immutable_field import ImmutableField
-from kschedx.check.rules.not_checked import NotChecked
-from kschedx.check.rules.rule import CheckContext
-from kschedx.check.rules.table import RULE, RULES, is_error
-from kschedx.check.scaling import Scaling
-from kschedx.check.suspects import places_of, with_fields
-from kschedx.check.targets import CHANGED, workloads_of
-from kschedx.check.waves import check_waves
-from kschedx.cluster.ownership import pods_of
-from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.targets import CHANGED, workloads_of
+from kschedx.risks.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.risks.risk import Doubt, RiskTopic
 from kschedx.rows.row import Label, Row
+from kschedx.safety.assess import assess
+from kschedx.safety.assessed import Depth
+from kschedx.safety.parts import applied_in
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.snapshot.files.field_path import ManifestField
 from kschedx.snapshot.files.manifests import Manifests
@@ -37,86 +29,28 @@ from kschedx.snapshot.files.unrendered import VARIABLE
 from kschedx.snapshot.snapshot import key_of
 
 Find = Callable[..., tuple[list[Finding], Applied]]
-"""A function that runs all rules on manifests, and returns the findings and the simulation."""
+"""`find` with its control plane and its depth."""
 
 
-class Simulators(Record):
-    """The control plane and the rollout simulation that the rules use."""
-
-    control_plane: ControlPlane
-    simulate: Simulate
-    version_assumed: bool = False
-    """Whether the release of the control plane is a guess."""
-
-
-def run_rules(  # noqa: PLR0913 - four are options
-    delivery: Delivery,
-    simulators: Simulators,
-    *,
-    unchecked_input: UncheckedInput | None = None,
-    with_node_loss: bool = False,
-    with_fixes: bool = True,
-    suspected: Collection[ObjectName] = (),
+def find(
+    plane: ControlPlane, depth: Depth, delivery: Delivery, **changes: Any
 ) -> tuple[list[Finding], Applied]:
-    """Simulate applying the manifests, and return the findings of all rules and the simulation.
-
-    The caller sets the severities of the findings.
-    """
-    applied = apply(delivery, simulators.control_plane, with_fixes=with_fixes)
-    rules = sorted(RULES, key=lambda rule: rule.scope)
-    context = CheckContext(
-        applied,
-        simulators.simulate,
-        rules,
-        unchecked_input or UncheckedInput(),
-        with_node_loss,
-        simulators.version_assumed,
-        suspected,
-    )
-    places = places_of(delivery.manifests)
-    findings = (*context.findings(), *check_hooks(context), *check_waves(delivery))
-    if any(change.stages for change in delivery.resources):
-        from kschedx.check.runs import check_runs
-
-        findings = (*findings, *check_runs(context))
-    placed = (replace(f.with_rows(), place=f.place or places.get(f.object)) for f in findings)
-    scalings = {target.shown: target.scaling for target in delivery.targets}
-    noted = (_with_tested_number(finding, scalings.get(finding.object)) for finding in placed)
-    pointed = [_in_custom_resource(_from_now(finding, applied), applied) for finding in noted]
-    pointed = [_unless_field_is_kept(finding, delivery.manifests) for finding in pointed]
-    pointed = _with_variables_doubted(pointed, delivery.manifests, _is_about_value)
-    return _with_variables_doubted(pointed, delivery.base, _is_refused_change), applied
-
-
-def _from_now(finding: Finding, applied: Applied) -> Finding:
-    """Count the Ready pods of today. Fixes are simulated once the change has got stuck."""
-    stored = (t.before for t in applied.targets if finding.fixes and t.shown == finding.object)
-    if not isinstance(item := next(stored, None), Workload):
-        return finding
-    now = sum(pod.ready for pod in pods_of(applied.before, item))
-    fixes = []
-    for fix in finding.fixes:
-        if (end_state := fix.outcome) is not None and end_state.ready_before > now:
-            end_state = replace(
-                end_state, ready_before=now, lowest_ready=min(end_state.lowest_ready, now)
-            )
-        fixes.append(replace(fix, outcome=end_state))
-    return replace(finding, fixes=tuple(fixes))
-
-
-def _with_tested_number(finding: Finding, scaling: Scaling | None) -> Finding:
-    """Say where the number of pods is from, if it is not the one in the manifest."""
-    rule = RULE[finding.rule]
-    if scaling is None or scaling.final == scaling.applied:
-        return finding
-    is_in_dip = finding.about == NEXT_ROLLOUT and scaling.dip is not None
-    if is_in_dip or not (rule.stops_pods or rule.puts_at_risk):
-        return finding
-    return finding.with_rows(Row(Label.NOTE, scaling.tested_with("it")))
+    """Assess a delivery, and return its findings and its simulation. `changes` are to `depth`."""
+    depth = replace(depth, before=delivery.before, **changes)
+    assessed = assess(Applying.of(delivery, plane), depth)
+    applied, manifests = applied_in(assessed.worst), delivery.manifests
+    assert applied is not None
+    places = places_of(delivery.base or manifests) | places_of(manifests)
+    findings = [
+        _unless_field_is_kept(replace(f, place=f.place or places.get(f.object)), manifests)
+        for f in findings_of(assessed.further.concerns)
+    ]
+    findings = _with_variables_doubted(findings, manifests, _is_about_value)
+    return _with_variables_doubted(findings, delivery.base, _is_refused_change), applied
 
 
 def _is_refused_change(finding: Finding) -> bool:
-    return finding.rule == ImmutableField.code
+    return finding.topic is RiskTopic.IMMUTABLE_FIELD
 
 
 def _unless_field_is_kept(finding: Finding, manifests: Manifests) -> Finding:
@@ -127,11 +61,11 @@ def _unless_field_is_kept(finding: Finding, manifests: Manifests) -> Finding:
         return finding
     doubt = Row(Label.UNSURE, "whether Argo CD applies that field: ignoreDifferences may have it")
     headline = f"the API server may refuse {name}"
-    return replace(finding, rule=NotChecked.code, headline=headline, rows=(doubt,), fixes=())
+    return finding_of(Doubt.of(replace(finding, headline=headline, rows=(doubt,), fixes=())))
 
 
 def _is_about_value(finding: Finding) -> bool:
-    return RULE[finding.rule].stops_pods or _is_refused_change(finding)
+    return finding.topic.stops_pods or _is_refused_change(finding)
 
 
 def _with_variables_doubted(
@@ -156,21 +90,9 @@ def _unless_variable(finding: Finding, field: ManifestField | None) -> Finding:
         return finding
     name, why = finding.object, f"it depends on {variable[0]}, whose value is not known"
     headline = f"{name} is not checked"
-    return Finding(NotChecked.code, name, headline, why, about="variable", place=finding.place)
-
-
-def _in_custom_resource(finding: Finding, applied: Applied) -> Finding:
-    """Make a finding about an operator's pods point at the fields of its custom resource."""
-    for change in applied.delivery.resources:
-        if change.shown == finding.object and change.target is not None:
-            pods = applied.for_new_pods.pods(change.target)
-            waiting = [live.pod.name for live in pods if not live.node][:1]
-            refused = islice(applied.refused_pods(change.target, finding.refusal), 1)
-            suspects = change.translate(finding.suspects, waiting or refused)
-            return (
-                finding if finding.rule == NotChecked.code else replace(finding, suspects=suspects)
-            )
-    return finding
+    return finding_of(
+        Doubt.of(RiskOrigin(name, headline, why, about="variable", place=finding.place))
+    )
 
 
 def merge_both_cases(
@@ -183,7 +105,8 @@ def merge_both_cases(
     check finds is reported as "not-checked". It remains an error if the other check finds a
     different error for the same object.
     """
-    merged = {f.key: f for f in removing if f.rule == NotChecked.code}
+    removing = [finding for finding in removing if not finding.about_input]
+    merged = {f.key: f for f in removing if f.rule == NOT_CHECKED}
     merged |= {f.key: f for f in keeping if not is_error(f)}
     ways = zip(removals.conditions, (keeping, removing), (removing, keeping), strict=True)
     for condition, this, other in ways:
@@ -197,17 +120,17 @@ def merge_both_cases(
             elif finding.object in failing and finding.about != NEXT_ROLLOUT:
                 reported = replace(finding, headline=headline, cause=())
             else:
-                reported = Finding(
-                    NotChecked.code,
+                origin = RiskOrigin(
                     finding.object,
                     headline,
                     finding.label,
                     (*(row.as_detail() for row in finding.rows), *removals.rows),
-                    fixes=finding.fixes if finding.rule == ImmutableField.code else (),
+                    fixes=finding.fixes if _is_refused_change(finding) else (),
                     suspects=finding.suspects,
                     about="removals",
                     place=finding.place,
                 )
+                reported = finding_of(Doubt.of(origin))
             merged.setdefault(reported.key, reported)
     return list(merged.values())
 
@@ -224,15 +147,14 @@ def compare_with_base(
         return list(findings), []
     last = ManifestChange(change.base, server_side=change.server_side)
     base = plan_delivery(last, delivery.before, delivery.sync.release)
-    blocking = {finding.object for finding in findings if finding.rule == BlocksDrain.code}
+    blocking = {finding.object for finding in findings if finding.topic is RiskTopic.BLOCKS_DRAIN}
     of_base, with_base = find(base, with_fixes=False, suspected=blocking)
+    of_base = [finding for finding in of_base if not finding.about_input]
     old_errors = {(f.key, f.label, f.amount) for f in of_base if is_error(f)}
     # A snapshot may be older than the base. Any other refusal recurs with each change.
     workloads = {target.shown for target in base.targets}
     refusals = {(f.object, f.label) for f in findings if f.object in workloads}
-    of_base = [
-        f for f in of_base if f.rule != ImmutableField.code or (f.object, f.label) in refusals
-    ]
+    of_base = [f for f in of_base if not _is_refused_change(f) or (f.object, f.label) in refusals]
     new = worse_than(findings, _hiding_findings(of_base, base, delivery.manifests))
     excused = [finding for finding in findings if finding not in new]
     if change.is_since_commit:
@@ -248,8 +170,8 @@ def _hiding_findings(
 
     A known finding hides the same finding in the new manifests. Three kinds of findings are left
     out. The first recur with every change: errors of hooks and of workloads that overwrite another
-    field manager's fields, and the rules that say so. The second are "not-checked" findings about
-    an object whose manifest has changed. The third are the workloads that are already failing.
+    field manager's fields, and replicas that an apply resets. The second are doubts about an object
+    whose manifest has changed. The third are the workloads that are already failing.
     """
     recurring = {ObjectName.of(hook.item) for hook in manifests.hooks}
     recurring |= {target.shown for target in base.targets if target.overwrites}
@@ -262,10 +184,9 @@ def _hiding_findings(
     return [
         finding
         for finding in findings
-        if finding.rule != AlreadyFailing.code
-        and not RULE[finding.rule].recurs
+        if finding.topic not in (RiskTopic.ALREADY_FAILING, RiskTopic.RESET_REPLICAS)
         and not (finding.object in recurring and is_error(finding))
-        and not (finding.object in changed and RULE[finding.rule].leaves_unchecked)
+        and not (finding.object in changed and finding.assessment.doubts)
     ]
 
 
@@ -281,12 +202,12 @@ def _on_top_of_base(
     Return the errors that are not already in `findings`. Of a workload whose pods do not run, only
     refused changes count.
     """
-    stuck = {finding.object for finding in findings if RULE[finding.rule].stops_pods}
+    stuck = {finding.object for finding in findings if finding.topic.stops_pods}
     created = {t.shown: t for t in with_base.targets if t.before is None and t.replaces is None}
     if not created:
         return []
     # The simulation leaves out a workload whose pods are refused.
-    left_out = (target for name, target in created.items() if name in with_base.refused)
+    left_out = (target for name, target in created.items() if name in with_base.scenario.refused)
     cluster = with_base.after.with_objects(workloads_of(left_out))
     delivery = plan_delivery(change, cluster, with_base.control_plane.server, assume_removal=True)
     if not any(
@@ -300,5 +221,5 @@ def _on_top_of_base(
         finding.with_rows(note)
         for finding in find(delivery)[0]
         if finding.object in created and finding.key not in keys and is_error(finding)
-        if finding.object not in stuck or finding.rule == ImmutableField.code
+        if finding.object not in stuck or _is_refused_change(finding)
     ]

@@ -1,13 +1,23 @@
 """The values of --fail-on, and the one table of exit codes for checks and simulations."""
 
 from collections.abc import Iterable
+from enum import StrEnum
 from typing import Final, Protocol, Self
 
 from kschedx.base.errors import EXIT_FINDING, EXIT_INPUT_UNUSABLE
 from kschedx.base.record import Record
-from kschedx.check.findings import FailOn
 from kschedx.risks.assessment import Assessment
 from kschedx.risks.risk import ChangeOutcome, Verdict
+
+
+class FailOn(StrEnum):
+    """The lowest severity that makes the check fail."""
+
+    ERROR = "error"
+    WARNING = "warning"
+    NOT_CHECKED = "not-checked"
+    NEVER = "never"
+
 
 HARM: Final = "harm"
 RISK: Final = "risk"

@@ -9,7 +9,7 @@ from kschedx.base.record import Record, field, replace
 from kschedx.base.similar import closest_names, did_you_mean
 from kschedx.check.fail_on import VALUES, Strictness
 from kschedx.check.findings import Finding, Severity
-from kschedx.check.rules.table import RULE
+from kschedx.check.rules import RULE
 from kschedx.snapshot.files.exclusions import Exclusions
 
 FILE: Final = ".kschedx.yaml"

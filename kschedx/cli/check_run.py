@@ -10,20 +10,23 @@ from typing import TYPE_CHECKING, Final
 from kschedx.answers.check import check
 from kschedx.answers.setup import Setup
 from kschedx.answers.uncertain_errors import UNDEPLOYED, for_any_number_of_nodes, with_warnings
+from kschedx.api.release import Release
+from kschedx.apiserver.api_versions import not_served
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import OnProgress, join_names, printable
 from kschedx.check.assumed_cluster import assumed_cluster
-from kschedx.check.delivery import ManifestChange
 from kschedx.check.findings import Finding
-from kschedx.check.rules.not_rendered import NotRendered
+from kschedx.check.rules import RULE_OF_TOPIC
 from kschedx.check.settings import CheckSettings
 from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import AutoscalerOptions, Display, RenderingOptions, Sources
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import max_bytes, read, reading_bar, stated_release
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.fixes.commands import check_output_of
 from kschedx.reports.check import CheckReport
+from kschedx.risks.risk import RiskTopic
 from kschedx.snapshot.files.manifests import Manifests, manifest_documents, manifests_of
 from kschedx.snapshot.files.sources import STDIN_NAME, Document, documents
 from kschedx.snapshot.files.unrendered import marker_files, needs_rendering
@@ -112,7 +115,7 @@ class CheckRun(Record, dict=True):
             return True
         # A pre-commit hook names single files, and skips those that are not plain manifests.
         own = (d for d in found if d.name != STDIN_NAME and (d.discovered or not self.skips_others))
-        if NotRendered.code in self.settings.disabled:
+        if RULE_OF_TOPIC[RiskTopic.NOT_RENDERED].code in self.settings.disabled:
             return False
         marked = (path for folder in self.paths for path in marker_files(folder, lambda _: False))
         return any(map(needs_rendering, own)) or not all(map(self._is_excluded, marked))
@@ -242,6 +245,10 @@ class CheckRun(Record, dict=True):
         hint = "--allow-empty accepts manifests without workloads"
         if custom:
             notes = f" (not checked: {join_names(list(map(str, custom)))})"
+        documents = (item for each in inputs for item in each.documents.values())
+        refusals = (not_served(each.api_version, each.kind, Release()) for each in documents)
+        if meant := next((each for each in refusals if each and each.remedy), None):
+            notes, hint = f" ({meant.why})", meant.remedy.action if meant.remedy else ""
         if unread := [item for each in inputs for item in each.unread]:
             notes = f" ({'; '.join(dict.fromkeys(item.why for item in unread[:_MAX_REASONS]))})"
             hint = f"--allow-empty lists what is not checked, such as {unread[0].source}"

@@ -29,7 +29,6 @@ from kschedx.api.selectors import parse_selector_text
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
 from kschedx.base.words import printable
-from kschedx.check.delivery import ManifestChange
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.mcp_server import StrictServer
 from kschedx.cli.processes import spread
@@ -40,6 +39,7 @@ from kschedx.cli.simulate_drain import named_nodes
 from kschedx.cli.simulate_upgrade import parse_image, parse_requests
 from kschedx.cluster.clock import Timing
 from kschedx.deploy.errors import UnreadableError
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.deploy.kubectl.reader import Readers, Script
 from kschedx.deploy.shell.reading import read_script
 from kschedx.render.brief import BriefReport, render_brief, render_proof

@@ -260,8 +260,8 @@ def simulate_upgrade(
     from kschedx.answers.upgrade import UpgradeOptions
     from kschedx.answers.upgrade_list import simulate_all
     from kschedx.answers.upgrade_target import RequestedChange, simulate_change
-    from kschedx.check.delivery import ManifestChange
     from kschedx.cli.processes import spread
+    from kschedx.deploy.gitops.delivery import ManifestChange
     from kschedx.reports.cards.upgrade import rollout_card
     from kschedx.reports.settled import ignore_unfinished
     from kschedx.snapshot.files.manifests import read_manifests

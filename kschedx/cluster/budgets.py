@@ -4,7 +4,7 @@ Upstream: pkg/controller/disruption/disruption.go getPodsForPdb, getExpectedPodC
 Differences: none.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 
 from kschedx.api.numbers import scaled_value
@@ -14,7 +14,7 @@ from kschedx.api.selectors import Selector, SelectorError, parse
 from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record
 from kschedx.cluster.label_index import LabelIndex, RequiredLabel, required_label_of
-from kschedx.snapshot.snapshot import in_namespace
+from kschedx.snapshot.snapshot import Snapshot, in_namespace
 
 ParsedBudget = tuple[str, PodDisruptionBudget, Selector]
 """A PodDisruptionBudget as ("namespace/name", the object, its parsed selector)."""
@@ -108,3 +108,11 @@ def format_budget_limit(spec: PodDisruptionBudgetSpec) -> str:
     if spec.min_available is not None:
         return f"minAvailable {spec.min_available}"
     return "no minAvailable or maxUnavailable"
+
+
+def written_budgets(before: Snapshot, now: Snapshot) -> Iterator[PodDisruptionBudget]:
+    """Yield the budgets that are new or have another spec. A simulation changes only the status."""
+    for key in before.changed_keys(PodDisruptionBudget, now):
+        old, new = (each.get(PodDisruptionBudget, key) for each in (before, now))
+        if new and not (old and old.spec == new.spec):
+            yield new

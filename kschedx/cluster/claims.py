@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Final
 
 from kschedx.api.meta import Object
-from kschedx.api.pod import Pod, Volume
+from kschedx.api.pod import Pod, PodSpec, Volume
 from kschedx.api.quantity import STORAGE, Quantity, nano, whole
 from kschedx.api.selectors import IN, NodeSelectorTerm, NodeTerm, SelectorError, parse
 from kschedx.api.storage import BETA_CLASS, ObjectReference, PersistentVolume, PersistentVolumeClaim
@@ -22,6 +22,11 @@ from kschedx.snapshot.snapshot import Snapshot
 
 FILESYSTEM: Final = "Filesystem"
 AVAILABLE: Final = "Available"
+
+
+def named_claims(spec: PodSpec) -> list[str]:
+    """Return the names of the claims that a pod or a template mounts, without ephemeral ones."""
+    return [v.persistent_volume_claim.claim_name for v in spec.volumes if v.persistent_volume_claim]
 
 
 def claim_name(pod: Pod, volume: Volume) -> str | None:

@@ -54,6 +54,11 @@ class Command(Record, kw_only=True):
     def may_change(self) -> bool:
         return False
 
+    @property
+    def defers(self) -> bool:
+        """Whether it may write an operator's resource, whose pods are simulated afterwards."""
+        return False
+
     def parts(self, progress: Progress) -> Iterator["Command"]:
         """Yield the steps of the command. Each is carried out before the next is asked for."""
         yield self
@@ -92,6 +97,8 @@ class Command(Record, kw_only=True):
             return Treatment.REFERRED_TO
         if kind.type is Service and server.has_read(Service):  # the scheduler spreads by them
             return Treatment.SIMULATED
+        if treatment is Treatment.DEFERRED:
+            treatment = Treatment.SIMULATED if self.defers else Treatment.MAY_CHANGE_PODS
         if treatment is Treatment.SIMULATED and kind.name in server.snapshot.unread:
             raise UndecidedError(f"no {kind.plural} were read")
         return treatment
@@ -232,7 +239,13 @@ class EditObjects(ChangingCommand, kw_only=True):
     edit: Edit
     patch: object = None
 
+    @property
+    def defers(self) -> bool:
+        return True
+
     def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
+        if kind.custom and not server.snapshot.read(kind.type):
+            raise UndecidedError(f"no {kind.plural} were read")
         for item in self._find(named, kind, server):
             request.found.append(item)
             try:

@@ -11,24 +11,21 @@ from kschedx.snapshot.snapshot import Contents
 _DATA: Final = ("data", "stringData", "binaryData")
 
 
-def contents_after(write: Write, before: Contents | None) -> Contents:
-    """Return the contents after an apply whose object, or whose last manifest, is known."""
-    before = before or Contents()
-    gone = dict.fromkeys(_keys_in(write.before), False)
-    return replace(before, keys={**before.keys, **gone, **_keys_in(write.after)})
+def contents_after(write: Write, before: Contents | None, *, replaces: bool) -> Contents:
+    """Return the contents after `apply`, or after `create` or `replace` with `replaces`."""
+    if write.is_compared and not replaces:
+        before = before or Contents()
+        gone = dict.fromkeys(_keys_in(write.before), False)
+        return replace(before, keys={**before.keys, **gone, **_keys_in(write.after)})
+    keys = _keys_in(write.named and write.named.manifest)
+    is_whole = replaces or (before is not None and not before.exists)
+    # An apply removes the keys of the last apply, which are not known. Nor are those of a folder.
+    return Contents(keys=keys, others=False if is_whole and "" not in keys else None)
 
 
 def _keys_in(document: Any) -> dict[str, bool]:
     stated = (value_at(document, name) for name in _DATA)
     return {str(key): True for data in stated if isinstance(data, dict) for key in data}
-
-
-def contents_after_write(manifest: Any, before: Contents | None, *, replaces: bool) -> Contents:
-    """Return the contents after `create`, `replace` or `apply`."""
-    keys = _keys_in(manifest)
-    is_whole = replaces or (before is not None and not before.exists)
-    # An apply removes the keys of the last apply, which are not known. Nor are those of a folder.
-    return Contents(keys=keys, others=False if is_whole and "" not in keys else None)
 
 
 def contents_after_patch(patch: Any, before: Contents) -> Contents:

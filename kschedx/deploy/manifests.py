@@ -3,7 +3,6 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from kschedx.api.optional import QUEUE_LABEL
 from kschedx.api.schema import Value
 from kschedx.apiserver.apply import Method
 from kschedx.apiserver.errors import RefusedError
@@ -12,10 +11,10 @@ from kschedx.apiserver.write import Write
 from kschedx.base.record import field
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.commands import ChangingCommand, Command
-from kschedx.deploy.contents import contents_after, contents_after_write
+from kschedx.deploy.contents import contents_after
 from kschedx.deploy.request import Request, accepted
 from kschedx.deploy.script_server import ScriptServer
-from kschedx.deploy.treatment import Treatment, treatment_of
+from kschedx.deploy.treatment import Treatment, changes_only_marks, treatment_of
 from kschedx.ecosystem.deploy_tools import KUBECTL
 from kschedx.fixes.commands import kubectl
 from kschedx.snapshot.custom_resources import value_at
@@ -24,7 +23,6 @@ from kschedx.snapshot.kinds import APPLIED, Kind
 IS_PARTIAL: Final = "kschedx.io/partial"
 """The annotation of a generated manifest that has only its name, and the keys of its data."""
 _NODE_PORTS: Final = range(30000, 32768)
-_MARKS: Final = (("metadata", "labels"), ("metadata", "annotations"))
 
 
 class WriteManifests(ChangingCommand, kw_only=True):
@@ -35,6 +33,10 @@ class WriteManifests(ChangingCommand, kw_only=True):
     """Which of the three it is."""
     last: Mapping[ObjectName, Named] = field(default_factory=dict)
     """The manifests that were applied last, if the tool keeps them."""
+
+    @property
+    def defers(self) -> bool:
+        return True
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         return
@@ -77,8 +79,6 @@ class WriteManifests(ChangingCommand, kw_only=True):
 
     def _simulate(self, write: Write, request: Request) -> None:
         request.writes.append(write)
-        if write.old is None and QUEUE_LABEL in write.item.labels:
-            request.unknown.append(f"Kueue decides when {write.name} starts")
         if isinstance(write.old, APPLIED) and not (write.is_compared or write.starts_rollout):
             unread = f"the input lacks fields of {write.name} such as env"
             request.doubts.append(f"{unread}, whose change would start a rollout")
@@ -88,18 +88,13 @@ class WriteManifests(ChangingCommand, kw_only=True):
     ) -> None:
         """Handle an object that the simulation does not hold. Raises UndecidedError."""
         assert write.named is not None
-        # Each version of a chart has other labels.
-        if write.is_compared and all(change.path[:2] in _MARKS for change in write.changes):
+        if changes_only_marks(write):
             return
         self._send_unread(write.named, treatment, server, request)
         if treatment is Treatment.REFERRED_TO:
             address = self._address(write.named, server)
             before, replaces = server.snapshot.contents_of(*address), self.mode != "apply"
-            request.rewritten[address] = (
-                contents_after(write, before)
-                if write.is_compared and not replaces
-                else contents_after_write(write.named.manifest, before, replaces=replaces)
-            )
+            request.rewritten[address] = contents_after(write, before, replaces=replaces)
 
     def _possible_refusals(self, write: Write, server: ScriptServer) -> Iterator[str]:
         method, tool = self.method, self.method.tool or KUBECTL

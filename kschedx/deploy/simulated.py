@@ -6,16 +6,18 @@ analysed by the same code, whatever else the script does.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from operator import attrgetter
 from typing import Any, Self
 
 from kschedx.api.meta import Object
 from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.apiserver.write import Write
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner
+from kschedx.cluster.references import ObjectName
 from kschedx.deploy.commands import Command, DrainNodes, StoreObjects
 from kschedx.deploy.kubectl.reader import Script
 from kschedx.deploy.steps import CommandEnd, RunScript, ScriptEnd
@@ -126,6 +128,10 @@ class SimulatedScript(Record, dict=True):
         """How each command has ended, without those that bash skips."""
         return self._end.ends
 
+    @property
+    def deferred(self) -> Mapping[ObjectName, Write]:
+        return self._end.deferred
+
     @cached_property
     def effects(self) -> tuple[Effect, ...]:
         if not any(end.changes for end in self.ends):
@@ -135,8 +141,9 @@ class SimulatedScript(Record, dict=True):
 
     @cached_property
     def subjects(self) -> list[Owner]:
-        """The workloads that the commands change, in that order."""
-        return list(dict.fromkeys(owner for end in self.ends for owner in end.subjects))
+        """The workloads that the commands change, in that order, but for those that Kueue holds."""
+        owners = dict.fromkeys(owner for end in self.ends for owner in end.subjects)
+        return [owner for owner in owners if ObjectName(*owner) not in self.deferred]
 
     @cached_property
     def unfinished(self) -> list[Owner]:

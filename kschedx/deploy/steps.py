@@ -4,7 +4,7 @@ Between two commands, controllers and scheduler react, but no pod starts or stop
 that wait let time pass.
 """
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.core import Namespace
@@ -12,8 +12,9 @@ from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
-from kschedx.api.workloads.workload import Rollable, Workload
+from kschedx.api.workloads.workload import PodOwner, Rollable, Workload
 from kschedx.apiserver.errors import RefusedError
+from kschedx.apiserver.write import Write
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds, format_duration
@@ -32,6 +33,7 @@ from kschedx.deploy.commands import (
 from kschedx.deploy.kubectl.reader import Script
 from kschedx.deploy.request import Request
 from kschedx.deploy.script_server import ScriptServer
+from kschedx.deploy.treatment import is_deferred
 from kschedx.deploy.waits import awaited_state
 from kschedx.deploy.writes import Writer
 from kschedx.risks.risk import Risk, RiskCode
@@ -43,7 +45,6 @@ from kschedx.simulate.run import snapshot_of
 from kschedx.simulate.simulation import Simulation
 from kschedx.snapshot.admission.requirements import requirements_of
 from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.kinds import BY_TYPE
 
 _AS_KARPENTER: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
 
@@ -92,6 +93,8 @@ class ScriptEnd(Record):
     commands: Sequence[Command]
     """All commands after expansion, with those that bash does not run."""
     ends: list[CommandEnd]
+    deferred: Mapping[ObjectName, Write]
+    """The writes whose pods are simulated after the script, each from its first version."""
 
 
 class RunScript(Step):
@@ -249,7 +252,7 @@ class _SimulatingRunner(Runner):
         self._server.snapshot = self._world.snapshot
         for end in self._ends:
             end.request.doubts.extend(_unknown_requirements(end.request, self._server))
-        return ScriptEnd(self._commands, self._ends)
+        return ScriptEnd(self._commands, self._ends, _deferred(self._ends))
 
     def _run_parts(self, command: Command) -> bool:
         """Carry out one command. Return False if the script stops in it."""
@@ -258,8 +261,6 @@ class _SimulatingRunner(Runner):
             request = part.send(self.server() if part.selection.named else self._server)
             end = replace(step.carry_out(part, request, self._simulation), whole=command)
             ends.append(end)
-            if end.drain:
-                end.request.unknown.extend(_unknown_budgets(ends))
             hangs = (end.is_stuck and not end.gives_up) or not self._world.settled
             if hangs or request.never_ends or (step.ends_with is not None and step.ends_with(end)):
                 return False
@@ -288,8 +289,19 @@ def _unknown_requirements(request: Request, server: ScriptServer) -> Iterator[st
                 yield f"{needs}, and it is not known whether that exists"
 
 
-def _unknown_budgets(ends: Sequence[CommandEnd]) -> Iterator[str]:
-    """Yield a clause for each changed resource whose operator may change its budgets."""
-    for item in (write.item for end in ends for write in end.request.changes):
-        if BY_TYPE[type(item)].custom and not isinstance(item, Rollable):
-            yield f"what the operator of {ObjectName.of(item)} does to its budgets is not simulated"
+def _deferred(ends: Sequence[CommandEnd]) -> dict[ObjectName, Write]:
+    """Return the deferred writes. One that may affect a later command is a doubt instead."""
+    found: dict[ObjectName, Write] = {}
+    for position, end in enumerate(ends):
+        later = (each for each in ends[position:] if each.whole is not end.whole)
+        is_last = not any(e.drain or e.subjects or isinstance(e.command, WaitFor) for e in later)
+        for write in end.request.changes:
+            first = found.pop(write.name, None)
+            if write.new is None or not (first or is_deferred(write)):
+                continue
+            if is_last or (isinstance(write.new, PodOwner) and write.new.runs_on_schedule):
+                found[write.name] = replace(write, old=first.old) if first else write
+            else:
+                clause = f"what {write.name} does to pods during the later commands"
+                end.request.unknown.append(f"{clause} is not simulated")
+    return found

@@ -23,7 +23,6 @@ from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.node_kinds import is_control_plane
 from kschedx.cluster.ownership import Owner, users_of_template
 from kschedx.cluster.references import ObjectName
-from kschedx.cluster.webhooks import selects
 from kschedx.cluster.workload import has_failure_on_record
 from kschedx.deploy.request import DeletedOwner, Request
 from kschedx.risks.risk import Risk, RiskCode
@@ -97,7 +96,7 @@ class Writer(Record):
         if write.new is None and not (write.orphans or isinstance(item, Pod)):
             self._after_deletion(item)
         if isinstance(item, Service) and write.changes_spec:
-            self._note_traffic(item, write)
+            self.request.not_simulated.append(item.kind_name)
 
     def write_unread(self) -> None:
         """Follow the command's writes to objects that the simulation does not hold."""
@@ -143,21 +142,6 @@ class Writer(Record):
         for kind in _COLLECTED:
             for other in list(filter(is_gone, self._world.snapshot.all(kind).values())):
                 self._delete_other(other)
-
-    def _note_traffic(self, service: Service, write: Write) -> None:
-        self.request.not_simulated.append(service.kind_name)
-        pods = [
-            live.pod
-            for live in self._world.store.pods.in_namespace(service.namespace)
-            if live.active
-        ]
-
-        def has_pods(item: Object | None) -> bool:
-            return isinstance(item, Service) and any(selects(item, pod) for pod in pods)
-
-        if has_pods(write.old) and not has_pods(write.new):
-            lost = f"{ObjectName.of(service)} no longer leads to its pods"
-            self.request.doubts.append(f"{lost}, and traffic is not simulated")
 
     def _add_subject(self, owner: Owner) -> None:
         self.subjects.append(owner)
@@ -257,11 +241,6 @@ class Writer(Record):
         if isinstance(item, PersistentVolume) and (claim := next(unbound, None)):
             self.request.unknown.append(
                 f"whether {ObjectName.of(claim)} binds to it is not simulated"
-            )
-        if isinstance(item, PodOwner) and item.runs_on_schedule and write.changes_spec:
-            hint = "add kubectl create job JOB --from=cronjob/NAME"
-            self.request.unknown.append(
-                f"the next Job of {ObjectName.of(item)} is not simulated: {hint}"
             )
         if isinstance(item, HorizontalPodAutoscaler):
             for target in self._within_limits(item):

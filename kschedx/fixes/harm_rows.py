@@ -25,7 +25,6 @@ from kschedx.simulate.effect import BARE_POD
 from kschedx.simulate.outcome import Harm, Loss, Outcome
 from kschedx.snapshot.unknown_fields import PRIORITY
 
-NO_LASTING_LOSS: Final = Row(Label.RESULT, "the evicted pods get a node again", is_replayed=True)
 _MAX_WORKLOADS: Final = 8
 """Maximum number of workloads that a row on evictions names."""
 

@@ -26,7 +26,7 @@ from kschedx.kueue.cycle import settle
 from kschedx.kueue.queues import Applicant, CohortTree, QueueState
 from kschedx.kueue.quota import QuotaNode
 from kschedx.kueue.requests import RequestCounter, held_quota, wanted_counts
-from kschedx.kueue.results import Inactivity, Obstacle, PodSetQuota, WorkloadEviction
+from kschedx.kueue.results import Inactivity, PodSetQuota, QueueObstacle, WorkloadEviction
 from kschedx.snapshot.snapshot import Snapshot
 
 _MAX_COHORT_DEPTH: Final = 100
@@ -189,28 +189,28 @@ class KueueState:
         requeue_at = _seconds(workload.status.requeue_state.requeue_at)
         backoff = requeue_at > self.now or evicted_for not in ("", *_REQUEUED_AFTER)
         blocker = self._queue_obstacle(workload, local, queue)
-        applicant.barred = blocker or outside or (Obstacle.BACKOFF if backoff else None)
+        applicant.barred = blocker or outside or (QueueObstacle.BACKOFF if backoff else None)
         if queue:
             applicant.namespace_matches = self._admits_namespace(queue, workload.namespace)
-            if not outside and blocker is not Obstacle.LOCAL_QUEUE_STOPPED:
+            if not outside and blocker is not QueueObstacle.LOCAL_QUEUE_STOPPED:
                 queue.enqueue(applicant)
 
     def _queue_obstacle(
         self, workload: KueueWorkload, local: LocalQueue | None, queue: QueueState | None
-    ) -> Obstacle | None:
+    ) -> QueueObstacle | None:
         if local is None:
             # A file with LocalQueues of other namespaces only is taken to have all of them.
             in_scope = self.snapshot.only_namespace in (None, workload.namespace)
             read = in_scope and self.snapshot.read(LocalQueue)
-            return Obstacle.NO_LOCAL_QUEUE if read else Obstacle.NOT_READ
+            return QueueObstacle.NO_LOCAL_QUEUE if read else QueueObstacle.NOT_READ
         if local.spec.stop_policy != NOT_STOPPED:
-            return Obstacle.LOCAL_QUEUE_STOPPED
+            return QueueObstacle.LOCAL_QUEUE_STOPPED
         if queue is None:
             read = self.snapshot.read(ClusterQueue)
-            return Obstacle.NO_CLUSTER_QUEUE if read else Obstacle.NOT_READ
+            return QueueObstacle.NO_CLUSTER_QUEUE if read else QueueObstacle.NOT_READ
         if queue.inactive:
-            return Obstacle.CLUSTER_QUEUE_INACTIVE
-        return Obstacle.NOT_READ if queue.name in self.circular else None
+            return QueueObstacle.CLUSTER_QUEUE_INACTIVE
+        return QueueObstacle.NOT_READ if queue.name in self.circular else None
 
     def _admits_namespace(self, queue: QueueState, name: str) -> bool:
         """Return whether a queue's selector matches. It is taken to match an unread namespace."""
@@ -246,14 +246,14 @@ def _from_root(name: str, specs: Mapping[str, CohortSpec]) -> list[str]:
     return [] if name else chain[::-1]
 
 
-def _kept_outside(workload: KueueWorkload) -> Obstacle | None:
+def _kept_outside(workload: KueueWorkload) -> QueueObstacle | None:
     if not workload.spec.active:
-        return Obstacle.DEACTIVATED
+        return QueueObstacle.DEACTIVATED
     if workload.metadata.annotations.get(GATED_BY):
-        return Obstacle.GATED
+        return QueueObstacle.GATED
     waiting = workload.status.condition("QuotaReserved", "False")
     replacing = workload.status.condition("WaitingForReplacementPods", "True")
-    return Obstacle.ON_HOLD if replacing or (waiting and waiting.reason == "OnHold") else None
+    return QueueObstacle.ON_HOLD if replacing or (waiting and waiting.reason == "OnHold") else None
 
 
 def _seconds(timestamp: str | None) -> float:

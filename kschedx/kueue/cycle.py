@@ -17,12 +17,12 @@ from kschedx.kueue.flavors import FlavorChoice, nominate
 from kschedx.kueue.preemption import Target, without
 from kschedx.kueue.queues import Applicant, CohortTree, QueueState
 from kschedx.kueue.quota import QuotaNode, members_above
-from kschedx.kueue.results import Obstacle, Slot, Usage, WorkloadEviction
+from kschedx.kueue.results import QueueObstacle, Slot, Usage, WorkloadEviction
 
 MAX_IDLE_CYCLES: Final = 120
 """The number of cycles without progress after which heads that take turns count as at rest."""
-_UNFIT: Final = (Obstacle.NO_FLAVOR, Obstacle.NO_VICTIMS)
-_REFUSED: Final = (Obstacle.NAMESPACE, Obstacle.INVALID_RESOURCES)
+_UNFIT: Final = (QueueObstacle.NO_FLAVOR, QueueObstacle.NO_VICTIMS)
+_REFUSED: Final = (QueueObstacle.NAMESPACE, QueueObstacle.INVALID_RESOURCES)
 
 
 class QueueHead(NamedTuple):
@@ -111,12 +111,12 @@ class _AdmissionCycle:
 
     def _decide(
         self, applicant: Applicant, queue: QueueState, choice: FlavorChoice
-    ) -> Obstacle | None:
+    ) -> QueueObstacle | None:
         obstacle, usage = choice.result.obstacle, choice.usage
         applicant.behind = ""
-        if obstacle is Obstacle.NO_FLAVOR:
+        if obstacle is QueueObstacle.NO_FLAVOR:
             return obstacle
-        if obstacle is Obstacle.NO_VICTIMS:
+        if obstacle is QueueObstacle.NO_VICTIMS:
             if queue.spec.preemption.reclaim_within_cohort == "Any":
                 return obstacle
             usage = _set_aside(queue, choice)
@@ -124,7 +124,7 @@ class _AdmissionCycle:
             for target in choice.targets:
                 if target.victim in self.preemptors:
                     applicant.behind = self.preemptors[target.victim]
-                    return Obstacle.VICTIMS_TAKEN
+                    return QueueObstacle.VICTIMS_TAKEN
             if short := _short(queue, usage, choice.targets) and _short(
                 queue, usage, (*self.targets, *choice.targets)
             ):
@@ -132,7 +132,7 @@ class _AdmissionCycle:
                     other for other, _, taken in self.claims if any(map(taken.get, short))
                 )
                 applicant.behind = next((other.key for other in competitors), "")
-                return Obstacle.QUOTA_TAKEN
+                return QueueObstacle.QUOTA_TAKEN
             self.targets += choice.targets
             self.preemptors |= {target.victim: applicant.key for target in choice.targets}
         queue.add(usage)
@@ -144,13 +144,13 @@ class _AdmissionCycle:
         applicant: Applicant,
         queue: QueueState,
         choice: FlavorChoice,
-        obstacle: Obstacle | None,
+        obstacle: QueueObstacle | None,
     ) -> bool:
         result = choice.result
         applicant.last_try = (
             result if obstacle is result.obstacle else replace(result, obstacle=obstacle)
         )
-        applicant.starts = {} if obstacle in (None, Obstacle.PREEMPTING) else choice.starts
+        applicant.starts = {} if obstacle in (None, QueueObstacle.PREEMPTING) else choice.starts
         if obstacle is None:
             queue.dequeue(applicant)
             applicant.eviction, applicant.queued = None, applicant.created
@@ -158,7 +158,7 @@ class _AdmissionCycle:
             queue.hold(applicant, result.pod_sets, self.now)
             self.tree.reconciles |= queue.nested
             return True
-        if obstacle is Obstacle.PREEMPTING:
+        if obstacle is QueueObstacle.PREEMPTING:
             queue.preemptor = None if queue.strict else applicant
             fresh = [target for target in choice.targets if target.victim.eviction is None]
             for victim, holder, reason in fresh:
@@ -166,7 +166,7 @@ class _AdmissionCycle:
                 applicant.victims[victim.key] = victim.workload
                 holder.changed()
             return bool(fresh)
-        if obstacle is Obstacle.NAMESPACE or (
+        if obstacle is QueueObstacle.NAMESPACE or (
             not queue.strict and not applicant.starts and obstacle in (*_UNFIT, *_REFUSED)
         ):
             queue.park(applicant, with_twins=obstacle in _UNFIT)

@@ -25,8 +25,8 @@ from kschedx.kueue.results import (
     FlavorLabels,
     FlavorTaint,
     Misfit,
-    Obstacle,
     PodSetQuota,
+    QueueObstacle,
     QuotaInUse,
     Slot,
     UncoveredResource,
@@ -63,12 +63,12 @@ class FlavorChoice(Record):
 def nominate(applicant: Applicant, queue: QueueState, starts: Starts) -> FlavorChoice:
     """Find flavors, and victims if quota is short, without changing anything."""
     if not applicant.namespace_matches:
-        return FlavorChoice(AdmissionTry(Obstacle.NAMESPACE))
+        return FlavorChoice(AdmissionTry(QueueObstacle.NAMESPACE))
     if invalid := [
         replace(i, pod_set=n) for n, d in enumerate(applicant.demands) for i in d.invalid
     ]:
         first = [problem for problem in invalid if problem.bound == "limits"] or invalid
-        return FlavorChoice(AdmissionTry(Obstacle.INVALID_RESOURCES, invalid=tuple(first)))
+        return FlavorChoice(AdmissionTry(QueueObstacle.INVALID_RESOURCES, invalid=tuple(first)))
     search = _FlavorSearch(applicant, queue, starts)
     whole = search.assign([wanted.count for wanted in applicant.wanted])
     pod_sets = applicant.workload.spec.pod_sets
@@ -85,7 +85,7 @@ def nominate(applicant: Applicant, queue: QueueState, starts: Starts) -> FlavorC
 
 
 def _works(choice: FlavorChoice) -> bool:
-    return choice.result.obstacle in (None, Obstacle.PREEMPTING)
+    return choice.result.obstacle in (None, QueueObstacle.PREEMPTING)
 
 
 class _FlavorSearch:
@@ -111,13 +111,13 @@ class _FlavorSearch:
         level = max((level for _, (_, level) in grades), default=0)
         obstacle, targets = None, tuple[Target, ...]()
         if not pod_sets or (pod_sets[-1].misfits and not pod_sets[-1].flavors):
-            obstacle = Obstacle.NO_FLAVOR
+            obstacle = QueueObstacle.NO_FLAVOR
         elif any(pod_set.misfits for pod_set in pod_sets):
             short = frozenset(slot for slot, (fit, _) in grades if fit < QuotaFit.FITS)
             # Kueue leaves the number of pods out of what the victims must make room for.
             needed = {slot: value for slot, value in usage.items() if value and slot[1] != PODS}
             targets = find_targets(self.applicant, self.queue, needed, short)
-            obstacle = Obstacle.PREEMPTING if targets else Obstacle.NO_VICTIMS
+            obstacle = QueueObstacle.PREEMPTING if targets else QueueObstacle.NO_VICTIMS
         result = AdmissionTry(obstacle, tuple(pod_sets), tuple(t.victim.workload for t in targets))
         return FlavorChoice(result, usage, level, starts, targets)
 

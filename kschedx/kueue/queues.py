@@ -15,8 +15,8 @@ from kschedx.kueue.requests import PodDemand
 from kschedx.kueue.results import (
     AdmissionTry,
     Inactivity,
-    Obstacle,
     PodSetQuota,
+    QueueObstacle,
     Slot,
     WorkloadEviction,
 )
@@ -33,7 +33,7 @@ class Applicant:
         self.workload, self.key, self.priority = workload, workload.key, workload.spec.priority
         self.created = self.queued = created
         self.queue: QueueState | None = None
-        self.barred: Obstacle | None = None
+        self.barred: QueueObstacle | None = None
         """What keeps it from being tried at all, once it has no quota."""
         self.namespace_matches = True
         self.demands: tuple[PodDemand, ...] = ()

@@ -33,7 +33,7 @@ from kschedx.kueue.results import (
     AdmissionState,
     AdmissionTry,
     KueueGap,
-    Obstacle,
+    QueueObstacle,
     QueueStanding,
     QuotaAccount,
     Slot,
@@ -117,7 +117,7 @@ def _verdict(
     named = local.spec.cluster_queue if local else ""
     if applicant.held is None:
         standing, (obstacle, behind) = AdmissionState.WAITING, _obstacle(applicant)
-        if obstacle is Obstacle.PREEMPTING and applicant.last_try:
+        if obstacle is QueueObstacle.PREEMPTING and applicant.last_try:
             victims = {victim.key: victim for victim in applicant.last_try.victims} | victims
     elif admission:
         named = admission.cluster_queue
@@ -138,15 +138,15 @@ def _verdict(
     )
 
 
-def _obstacle(applicant: Applicant) -> tuple[Obstacle | None, str]:
+def _obstacle(applicant: Applicant) -> tuple[QueueObstacle | None, str]:
     """Return what keeps a Workload waiting, and the key of the Workload that it waits behind."""
     if applicant.barred or applicant.queue is None:
         return applicant.barred, ""
     if applicant.twin:
-        return Obstacle.TWIN, applicant.twin
+        return QueueObstacle.TWIN, applicant.twin
     head = applicant.queue.head()
     if not applicant.parked and head is not None and head is not applicant:
-        return Obstacle.BEHIND_HEAD, head.key
+        return QueueObstacle.BEHIND_HEAD, head.key
     return applicant.last_try.obstacle if applicant.last_try else None, applicant.behind
 
 
@@ -257,7 +257,7 @@ class GapFinder:
             UncheckedPart(KueueGap.ADMISSION_CHECK, n, decisive=False) for n in applicant.checks
         ]
         ready = self._state.settings.wait_for_pods_ready
-        if ready.enable and (_is_starting(applicant) or applicant.barred is Obstacle.BACKOFF):
+        if ready.enable and (_is_starting(applicant) or applicant.barred is QueueObstacle.BACKOFF):
             found.append(UncheckedPart(KueueGap.PODS_READY_TIMEOUT, ready.timeout, decisive=False))
         if not had_quota:
             found += self._of_waiting(applicant)
@@ -267,7 +267,7 @@ class GapFinder:
 
     def _of_waiting(self, applicant: Applicant) -> Iterator[UncheckedPart]:
         snapshot, workload = self._snapshot, applicant.workload
-        if applicant.barred is Obstacle.NOT_READ and applicant.queue is None:
+        if applicant.barred is QueueObstacle.NOT_READ and applicant.queue is None:
             kind = "ClusterQueue" if self._state.local_queue(workload) else "LocalQueue"
             yield UncheckedPart(KueueGap.UNREAD_KIND, kind)
         if any(demand.spec.resource_claims for demand in applicant.demands):

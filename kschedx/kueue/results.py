@@ -24,7 +24,7 @@ class AdmissionState(Enum):
     WAITING = "waiting"
 
 
-class Obstacle(Enum):
+class QueueObstacle(Enum):
     """What keeps a Workload from getting quota."""
 
     NOT_READ = auto()
@@ -135,7 +135,7 @@ class PodSetQuota(Record):
 class AdmissionTry(Record):
     """One try to find quota for a Workload."""
 
-    obstacle: Obstacle | None
+    obstacle: QueueObstacle | None
     """None if the Workload fits."""
     pod_sets: tuple[PodSetQuota, ...] = ()
     """The pod sets up to the first that gets no flavor."""
@@ -211,7 +211,7 @@ class WorkloadVerdict(Record):
     """Empty if its LocalQueue is unknown."""
     pod_sets: tuple[PodSetQuota, ...]
     """All pod sets with their requests, and with their flavors if the Workload has quota."""
-    obstacle: Obstacle | None = None
+    obstacle: QueueObstacle | None = None
     """None if it has quota."""
     last_try: AdmissionTry | None = None
     """The try that Kueue's message tells of. Quota may have been taken since: see `try_now`."""

@@ -10,8 +10,7 @@ from urllib.parse import quote
 import msgspec
 
 from kschedx.check.findings import Finding
-from kschedx.check.rules.rule import CheckRule
-from kschedx.check.rules.table import RULES
+from kschedx.check.rules import RULES, Rule
 from kschedx.reports.check import CheckReport
 from kschedx.snapshot.snapshot import Source
 
@@ -46,7 +45,7 @@ def render_sarif(report: CheckReport, version: str) -> str:
     return msgspec.json.format(msgspec.json.encode(log), indent=2).decode() + "\n"
 
 
-def _rule(rule: CheckRule) -> dict[str, Any]:
+def _rule(rule: Rule) -> dict[str, Any]:
     return {
         "id": rule.code,
         "name": "".join(part.capitalize() for part in rule.code.split("-")),

@@ -7,21 +7,18 @@ from typing import Self
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record
 from kschedx.base.words import agree, format_count, join_all, join_names
-from kschedx.check.fail_on import Strictness
+from kschedx.check.fail_on import FailOn, Strictness
 from kschedx.check.findings import (
     Checked,
     CheckOutcome,
-    FailOn,
     Finding,
+    InWords,
     Severity,
-    deletions,
-    details_of,
-    notes_of,
-    own_fix,
     position,
-    remedy_of,
 )
+from kschedx.check.rules import NOT_CHECKED, RULE
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.delivery import deletions
 from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
 from kschedx.risks.assessment import Assessment
@@ -65,7 +62,7 @@ class Affected(Record):
         return position(self.place if self.field is None else self.field.place)
 
 
-class Problem(Record):
+class Problem(Record, InWords):
     """A problem with one cause, and all objects that it affects."""
 
     rule: str
@@ -82,34 +79,6 @@ class Problem(Record):
     effects: tuple[Effect, ...] = ()
     """What happens to the Ready pods of each workload that the changes of these objects touch."""
     assessment: Hidden[Assessment] = Assessment()
-
-    @published
-    def message(self) -> str:
-        """The problem in one line: the affected objects, what would happen to them, and why."""
-        return f"{self.headline}: {self.label}" if self.label else self.headline
-
-    @published
-    def notes(self) -> tuple[str, ...]:
-        """The rows as plain lines without those of --details, and then the outlook."""
-        return notes_of(self.rows, self.effects, self.outlook)
-
-    @published
-    def details(self) -> tuple[str, ...]:
-        """The rows that --details adds as plain lines, such as the causes on all nodes."""
-        return details_of(self.rows)
-
-    @published
-    def remedy(self) -> str:
-        """The text of the first fix that no simulation has tested; usually empty."""
-        return remedy_of(self.fixes)
-
-    @published
-    def fix(self) -> Fix | None:
-        """The fix to recommend: the first that the user can apply without anybody's agreement.
-
-        If there is no such fix, it is the first in the list.
-        """
-        return own_fix(self.fixes)
 
     @property
     def field(self) -> ManifestField | None:
@@ -128,8 +97,6 @@ class Problem(Record):
     @classmethod
     def of(cls, findings: Sequence[Finding]) -> Self:
         """Combine one or more findings with the same cause into one problem."""
-        from kschedx.check.rules.table import RULE  # slow, and only `check` needs it
-
         first, *others = findings
         headline, label = first.headline, first.label
         rows = tuple(row for row in first.rows if all(row in f.rows for f in others))
@@ -146,7 +113,7 @@ class Problem(Record):
         fixes = next((finding.fixes for finding in findings if finding.fixes), ())
         outlook = "" if others else first.outlook
         effects = worst_of_each(each for finding in findings for each in finding.effects)
-        assessment = Assessment.of(risk for finding in findings for risk in finding.risks)
+        assessment = Assessment.across([finding.assessment for finding in findings])
         return cls(
             first.rule,
             first.severity,
@@ -283,13 +250,13 @@ class CheckReport(Report, kw_only=True):
     @published
     def assessment(self) -> Assessment:
         """The risks and doubts of the findings, whatever their severities."""
-        from kschedx.check.rules.table import assessment_of  # slow, and only `check` needs it
-
         reported = {finding.object for finding in self.findings}
         silenced = (
             Doubt(f"{name} is not checked") for name in self.not_checked if name not in reported
         )
-        return Assessment.across([*map(assessment_of, self.findings), Assessment.of((), silenced)])
+        return Assessment.across(
+            [*(finding.assessment for finding in self.findings), Assessment.of((), silenced)]
+        )
 
     @published
     def counts(self) -> Mapping[Severity, int]:
@@ -305,13 +272,11 @@ class CheckReport(Report, kw_only=True):
 
     @property
     def _result(self) -> str:
-        from kschedx.check.rules.not_checked import NotChecked  # slow, and only `check` needs it
-
         new = "new " if self.compared_to_base else ""
         counts = Counter(
             finding.severity
             for finding in self.findings
-            if finding.rule != NotChecked.code or finding.severity is not Severity.NOTE
+            if finding.rule != NOT_CHECKED or finding.severity is not Severity.NOTE
         )
         problems = [format_count(counts[each], f"{new}{each}") for each in Severity if counts[each]]
         found = join_all(problems)
@@ -358,13 +323,11 @@ class CheckReport(Report, kw_only=True):
         return tuple(filter(self.fails, self.findings))
 
     def fails(self, finding: Finding) -> bool:
-        from kschedx.check.rules.table import assessment_of  # slow, and only `check` needs it
-
         return Strictness(self.fail_on, self.fail_on_harm, self.fail_on_risk).fails(
             is_error=finding.severity is Severity.ERROR,
             is_warning=finding.severity is Severity.WARNING,
             harms=bool(finding.harmed),
-            assessment=assessment_of(finding),
+            assessment=finding.assessment,
         )
 
     @property

@@ -6,7 +6,6 @@ from typing import Final
 from kschedx.base.published import Hidden, published
 from kschedx.base.record import Record, field
 from kschedx.base.words import agree, few_names, format_count, join_names
-from kschedx.check.findings import Suspect
 from kschedx.cluster.references import ObjectName
 from kschedx.fixes.fix import Fix, fix_by_number
 from kschedx.reports.report import Report
@@ -41,16 +40,12 @@ class RolloutReport(SimulationReport, kw_only=True):
     """The last few events before the rollout gets stuck."""
     already_pending: Hidden[str] = ""
     """A pod of the workload that waits for a node even before the rollout, as "namespace/name"."""
-    suspects: Hidden[tuple[Suspect, ...]] = ()
-    """The fields of the template that may keep the new pod from getting a node."""
     under_way: Hidden[bool] = False
     """Whether the rollout has begun in the cluster already."""
     needs_recovery: Hidden[bool] = False
     """Whether the rollout completes only if pods recover that are not Ready now."""
     waits_outside: Hidden[bool] = False
     """Whether the rollout is held by something that is not simulated, such as a hook."""
-    preempts: Hidden[bool] = False
-    """Whether its own pods preempt. Those of a workload that changes with it may do so too."""
     replicas: int
     strategy: str
     controller_basis: Basis = Basis.SOURCE

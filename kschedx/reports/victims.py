@@ -4,6 +4,7 @@ from kschedx.base.published import NodeNames, published
 from kschedx.base.record import Record
 from kschedx.base.words import join_names
 from kschedx.cluster.references import PodReference
+from kschedx.fixes.edits.priority import class_in_words
 from kschedx.simulate.outcome import Outcome
 
 
@@ -53,6 +54,4 @@ class HigherPriority(Record):
     @property
     def words(self) -> str:
         """The priority as in "PriorityClass standard (1000)"."""
-        if self.priority_class:
-            return f"PriorityClass {self.priority_class} ({self.priority})"
-        return f"a new PriorityClass of value {self.priority}"
+        return class_in_words(self.priority_class, self.priority)

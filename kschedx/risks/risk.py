@@ -1,13 +1,15 @@
 """Risk and Doubt: what a change would harm, and what is not known about it."""
 
-from enum import StrEnum
-from typing import Final
+from enum import Enum, StrEnum, auto
+from typing import Final, Self
 
 from kschedx.base.published import Hidden, published
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.cluster.references import ObjectName
+from kschedx.risks.origin import RiskOrigin
 from kschedx.rows.row import Row
-from kschedx.simulate.effect import Effect
+from kschedx.simulate.effect import BARE_POD, Effect
+from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 
 
 class Verdict(StrEnum):
@@ -74,6 +76,53 @@ _VERDICTS: Final = {
 """The verdicts that are worse than Caution."""
 
 
+class RiskTopic(Enum):
+    """What stands in the way of a written object. It tells apart the risks that have one code."""
+
+    OTHER = auto()
+    NOT_RENDERED = auto()
+    INVALID_VALUE = auto()
+    UNKNOWN_FIELD = auto()
+    IMMUTABLE_FIELD = auto()
+    NOT_SERVED = auto()
+    CONFLICT = auto()
+    POD_REFUSED = auto()
+    NOT_ADMITTED = auto()
+    """Its queue of Kueue cannot admit it."""
+    NO_NODE = auto()
+    UNUSABLE_CLAIM = auto()
+    CANNOT_START = auto()
+    UNFILLED_VALUE = auto()
+    """Its pods cannot start because of a value that a pipeline may still fill in."""
+    DEADLOCK = auto()
+    MAY_STOP = auto()
+    NEVER_ROLLS = auto()
+    ALREADY_FAILING = auto()
+    PREEMPTS = auto()
+    TAKES_ROOM = auto()
+    """Its pods take the room that the rollout of another workload frees."""
+    BLOCKS_DRAIN = auto()
+    NODE_LOSS = auto()
+    DELETED_CLAIM = auto()
+    RESET_REPLICAS = auto()
+
+    @property
+    def stops_pods(self) -> bool:
+        """Whether some pods of the workload get no place, so that later rollouts are moot."""
+        unplaced = (
+            RiskTopic.POD_REFUSED,
+            RiskTopic.NOT_ADMITTED,
+            RiskTopic.NO_NODE,
+            RiskTopic.UNUSABLE_CLAIM,
+        )
+        return self is RiskTopic.DEADLOCK or self in unplaced
+
+    @property
+    def is_conditional(self) -> bool:
+        """Whether the workload gets its pods only in some orders of events, or if it recovers."""
+        return self in (RiskTopic.MAY_STOP, RiskTopic.ALREADY_FAILING)
+
+
 class ChangeOutcome(StrEnum):
     """How a change ends. The values are listed from worst to best."""
 
@@ -130,6 +179,29 @@ class Risk(Record):
     """The facts behind `cause`. A card shows those of the worst risk."""
     line: Hidden[int] = 0
     """The line of the script that causes it; 0 if no single line does."""
+    topic: Hidden[RiskTopic] = RiskTopic.OTHER
+    origin: Hidden[RiskOrigin | None] = None
+    """The written object that causes it, if one does."""
+
+    @classmethod
+    def of(cls, code: RiskCode, topic: RiskTopic, origin: RiskOrigin) -> Self:
+        """Return the risk that a written object has itself."""
+        has_pods = origin.object.kind in (*WORKLOADS_BY_NAME, BARE_POD)
+        is_own = code is RiskCode.STUCK or (has_pods and code is not RiskCode.BLOCKS_DRAIN)
+        risk = cls(code, origin.object if is_own else None, origin.headline, origin.label)
+        risk = replace(risk, rows=origin.rows, is_certain=not topic.is_conditional)
+        return risk.caused_by(topic, origin)
+
+    def caused_by(self, topic: RiskTopic, origin: RiskOrigin) -> Self:
+        return replace(self, topic=topic, origin=origin)
+
+    def with_origin(self, origin: RiskOrigin) -> Self:
+        """Return the risk with its origin in other words, which it shares if it did so before."""
+        if self.origin is None or self.clause != self.origin.headline:
+            return replace(self, origin=origin)
+        return replace(
+            self, clause=origin.headline, cause=origin.label, rows=origin.rows, origin=origin
+        )
 
     @published
     def verdict(self) -> Verdict:
@@ -169,6 +241,21 @@ class Doubt(Record):
     rows: Hidden[tuple[Row, ...]] = ()
     """The facts behind it. A card shows those of the first doubt."""
     line: Hidden[int] = 0
+    topic: Hidden[RiskTopic] = RiskTopic.OTHER
+    origin: Hidden[RiskOrigin | None] = None
+    """The written object that it is about, if there is one."""
+
+    @classmethod
+    def of(cls, origin: RiskOrigin, *, is_about_outcome: bool = True) -> Self:
+        """Return the doubt about a written object."""
+        return cls("", is_about_outcome).with_origin(origin)
+
+    def with_origin(self, origin: RiskOrigin) -> Self:
+        message = ": ".join(filter(None, (origin.headline, origin.label)))
+        return replace(self, message=message, rows=origin.rows, origin=origin)
+
+
+Concern = Risk | Doubt
 
 
 def would(*, is_certain: bool) -> str:

@@ -141,11 +141,8 @@ def effect_sentence(effect: Effect) -> str:
     return f"{now}, {lowest} at its lowest, and {after} at the end{note}"
 
 
-def loss_clause(effects: Sequence[Effect], *, others: bool = False) -> str:
-    """Return who ends with fewer Ready pods; empty if nobody does.
-
-    With `others`, the change has a subject, which these workloads are not.
-    """
+def loss_clause(effects: Sequence[Effect]) -> str:
+    """Return who ends with fewer Ready pods; empty if nobody does."""
     harmed = harmed_in(effects)
     is_preempted = all(each.disruptions == (Disruption.PREEMPTED,) for each in harmed)
     if is_preempted and [(e.workload.kind, e.is_surely_short) for e in harmed] == [
@@ -156,8 +153,7 @@ def loss_clause(effects: Sequence[Effect], *, others: bool = False) -> str:
         because = ", because of preemption" if is_preempted else ""
         return "".join(f"{ends_with(each)}{because}" for each in harmed)
     sure = sum(each.is_surely_short for each in harmed)
-    noun = format_count(len(harmed), "other workload" if others else "workload")
-    count = format_range(sure, len(harmed), noun)
+    count = format_range(sure, len(harmed), format_count(len(harmed), "workload"))
     if down := [each for each in harmed if each.ends_down]:
         certain = [each for each in down if not each.after.max]
         names = _few(certain) if certain else f"perhaps {_few(down)}"

@@ -4,7 +4,7 @@ No kind of change has a rule of its own. A pod is taken away, and its replacemen
 get a node and start.
 """
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import Final, NamedTuple
 
 from kschedx.api.core import Namespace, ServiceAccount
@@ -19,7 +19,7 @@ from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import few_names
 from kschedx.base.work import Units, charge, stop_if_out_of_work
-from kschedx.cluster.claims import affinity_of, bound_volumes
+from kschedx.cluster.claims import affinity_of, bound_volumes, named_claims
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
 from kschedx.cluster.ownership import Owner, workload_kind
 from kschedx.cluster.pod_creation import CreationRefusal, refusals
@@ -197,6 +197,7 @@ class NextRestarts(Record, dict=True):
     world: World
     plane: ControlPlane
     before: Snapshot
+    left_out: Collection[Owner] = ()
 
     @cached_property
     def failing(self) -> dict[Owner, Restart]:
@@ -295,7 +296,11 @@ class NextRestarts(Record, dict=True):
         scale_ups = _ScaleUps(world)
         for live in sorted(self._touched_pods(), key=lambda each: each.key):
             owner = world.store.workload_of(live)
-            if owner is None or not (live.active and live.ready and world.cache.node(live.node)):
+            if (
+                owner is None
+                or owner in self.left_out
+                or not (live.active and live.ready and world.cache.node(live.node))
+            ):
                 continue
             if owner.kind != "Node" and not workload_kind(owner.kind).runs_to_completion:
                 key = live.owner, _claim_keys(live), self._node_changes.get(live.node)
@@ -373,5 +378,4 @@ class NextRestarts(Record, dict=True):
 
 
 def _claim_keys(live: LivePod) -> tuple[str, ...]:
-    claims = (volume.persistent_volume_claim for volume in live.pod.spec.volumes)
-    return tuple(f"{live.pod.namespace}/{claim.claim_name}" for claim in claims if claim)
+    return tuple(f"{live.pod.namespace}/{name}" for name in named_claims(live.pod.spec))

@@ -3,24 +3,32 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
+from kschedx.base.deferred import DeferredClass
 from kschedx.cluster.ownership import Owner
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.scenarios.failure import SimulatedFailure
 from kschedx.simulate.rollout import SimulatedRollout
-from kschedx.simulate.scenario import Simulated, SimulatedChange
+from kschedx.simulate.scenario import Simulated
 
 if TYPE_CHECKING:
+    from kschedx.deploy.gitops.applying import Applied
     from kschedx.deploy.simulated import SimulatedScript
 
 
+# Most commands do not load these classes.
+_SCRIPT: DeferredClass[SimulatedScript] = DeferredClass("kschedx.deploy.simulated.SimulatedScript")
+_APPLIED: DeferredClass[Applied] = DeferredClass("kschedx.deploy.gitops.applying.Applied")
+
+
 def script_in(run: Simulated) -> SimulatedScript | None:
-    """Return the run if it is that of a script. Other commands do not load that class."""
-    is_plain = isinstance(
-        run, SimulatedRollout | SimulatedMaintenance | SimulatedFailure | SimulatedChange
-    )
-    return None if is_plain else cast("SimulatedScript", run)
+    """Return the run if it is that of a script."""
+    return run if isinstance(run, _SCRIPT.if_loaded) else None
+
+
+def applied_in(run: Simulated) -> Applied | None:
+    """Return the run if it is that of manifests."""
+    return run if isinstance(run, _APPLIED.if_loaded) else None
 
 
 def rollouts_in(run: Simulated) -> Mapping[Owner, SimulatedRollout]:

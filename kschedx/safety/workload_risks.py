@@ -6,6 +6,7 @@ from typing import Final
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.base.words import agree, few_names, format_count, format_range
+from kschedx.cluster.claims import named_claims
 from kschedx.cluster.clock import format_rounded
 from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.ownership import Owner, workload_kind
@@ -39,10 +40,7 @@ def preemptors_of(victim: Owner, world: World) -> list[LivePod]:
 
 def weight_of(pods: Sequence[LivePod]) -> tuple[int, int]:
     """Return how much a workload matters: its priority, and then whether it has volumes."""
-    has_claims = any(
-        volume.persistent_volume_claim for p in pods[:1] for volume in p.pod.spec.volumes
-    )
-    return pods[0].view.priority if pods else 0, has_claims
+    return (pods[0].view.priority, bool(named_claims(pods[0].pod.spec))) if pods else (0, False)
 
 
 def lacks_majority(item: Workload | None, ready: int, before: int) -> bool:

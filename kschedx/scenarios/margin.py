@@ -16,7 +16,6 @@ from kschedx.cluster.views import ClusterView
 from kschedx.engine.scheduler import Ability, Scheduler
 from kschedx.rows.row import Label, Row
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.placing import any_node
 from kschedx.simulate.world import World
 
 _MAX_COUNTED: Final = 100
@@ -41,14 +40,6 @@ def room_rows(world: World, live: LivePod) -> Iterator[Row]:
     if not count:
         room = "none left for one more such pod"
     yield from (Row(Label.ROOM, text, is_replayed=True) for text in (room, *_growth(world, live)))
-
-
-def has_room_for_another(world: World, live: LivePod) -> bool:
-    """Return whether one more pod like this one is sure to be admitted, placed and started."""
-    pod = world.cluster.view(_another(live.pod))
-    if pod.pod.spec.volumes != live.pod.spec.volumes or world.admission.quota_refusal(pod):
-        return False
-    return bool(any_node(pod, world.cluster, world.scheduler))
 
 
 def _another(pod: Pod) -> Pod:

@@ -1,5 +1,7 @@
 """Why workloads lack Ready pods at the end of any change."""
 
+from functools import partial
+
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.base.record import replace
 from kschedx.cluster.ownership import Owner
@@ -13,31 +15,37 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 
-def why_missing(world: World, owner: Owner) -> Summary:
-    """Return why a workload lacks Ready pods. The summary is empty if nothing shows why."""
+def why_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:
+    """Return why a workload lacks Ready pods. The summary is empty if nothing shows why.
+
+    `new_pod` is what to call a pod with a generated name, such as "its new pod".
+    """
+    name = partial(pod_name, world, generated=new_pod)
     if failure := world.stopped_because or failure_of(world, owner):
         return Summary(failure)
     pods = pods_under(owner, world.store)
     for why in filter(None, (world.never_tainted.get(live.node) for live in pods)):
         return Summary(why)
     if waiting := _waiting(world, owner):
-        return why_no_place(world, waiting[0])
+        return why_no_place(world, waiting[0], new_pod)
     if refusal := world.refusal_of(owner):
         rows = tuple(refusal_rows(refusal))
-        return Summary(refusal_reason(refusal), rows, symptom=f"a new pod of {owner} is refused")
+        return Summary(
+            refusal_reason(refusal),
+            rows,
+            symptom=f"{new_pod or f'a new pod of {owner}'} is refused",
+        )
     for live in (live for live in pods if not live.ready and not world.initial.has(live)):
         if obstacle := world.cannot_start.get(live.uid):
-            return Summary(obstacle[1], symptom=f"{pod_name(world, live)} cannot start")
+            return Summary(obstacle[1], symptom=f"{name(live)} cannot start")
         if held := world.attachments.elsewhere(live.pod, world.snapshot):
             why = held[0].sentence(live.pod.namespace)
-            return Summary(why, symptom=f"{pod_name(world, live)} cannot start")
+            return Summary(why, symptom=f"{name(live)} cannot start")
     for live in world.store.pods_of_workload(owner):
         if live.terminating and not live.terminal:
             return Summary(f"pod {live.key} {why_not_removed(world, live)}")
     unready = (live for live in pods if not live.ready)
-    return next(
-        (Summary(f"{pod_name(world, p)} {state_on_node(p, world)}") for p in unready), Summary()
-    )
+    return next((Summary(f"{name(p)} {state_on_node(p, world)}") for p in unready), Summary())
 
 
 def failure_of(world: World, owner: Owner) -> str:
@@ -60,21 +68,21 @@ def _waiting(world: World, owner: Owner) -> list[LivePod]:
     return sorted((p for p in pods_under(owner, world.store) if not p.node), key=world.initial.has)
 
 
-def pod_name(world: World, live: LivePod) -> str:
+def pod_name(world: World, live: LivePod, generated: str = "") -> str:
     """Name a pod. A generated name is in no cluster, so its workload stands for it."""
     if world.initial.has(live) or live.owner is None:
         return f"pod {live.key}"
     if live.ordinal is not None or live.key in world.initial.store.pods:
         return f"the new {live.key}"
-    return f"a new pod of {world.store.workload_of(live)}"
+    return generated or f"a new pod of {world.store.workload_of(live)}"
 
 
-def why_no_place(world: World, live: LivePod) -> Summary:
+def why_no_place(world: World, live: LivePod, new_pod: str = "") -> Summary:
     """Return the diagnosis of a pod that is Pending at the end of a simulation."""
     evidence = evidence_with_autoscaler(world, live)
     # With the budgets, the diagnosis would explain a simulated drain again.
     budgets = evidence.snapshot.all(PodDisruptionBudget)
     cluster = evidence.cluster.without_objects(PodDisruptionBudget, list(budgets))
     return pending_summary(
-        replace(evidence, cluster=cluster), pod_name(world, live), world.initial.cluster
+        replace(evidence, cluster=cluster), pod_name(world, live, new_pod), world.initial.cluster
     )

@@ -9,7 +9,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import eviction_rows, rows_beside_table
 from kschedx.risks.assessment import Assessment
-from kschedx.risks.risk import Doubt, Risk, RiskCode
+from kschedx.risks.risk import Concern, Doubt, Risk, RiskCode
 from kschedx.rows.row import Label, Row
 from kschedx.scenarios.pods import name_pods
 from kschedx.simulate.events import SimulationEvent
@@ -33,6 +33,16 @@ class Summary(Record):
     doubts: tuple[Doubt, ...] = ()
     dips: tuple[Row, ...] = ()
     """The rows on a passing drop in Ready pods, which the verdict or the table may have too."""
+
+    @classmethod
+    def of_concerns(cls, concerns: Iterable[Concern]) -> Self:
+        found = list(concerns)
+        risks = tuple(each for each in found if isinstance(each, Risk))
+        return cls(risks=risks, doubts=tuple(each for each in found if isinstance(each, Doubt)))
+
+    @property
+    def concerns(self) -> tuple[Concern, ...]:
+        return *self.risks, *self.doubts
 
     @property
     def reason(self) -> str:

@@ -17,7 +17,7 @@ from kschedx.api.policy import PodDisruptionBudget
 from kschedx.api.storage import CSINode
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler, mark_unschedulable
 from kschedx.autoscalers.factory import Autoscaling
-from kschedx.autoscalers.reasons import Reason, Why
+from kschedx.autoscalers.reasons import Why
 from kschedx.autoscalers.scale_up import ScaleUp
 from kschedx.base.record import Record, replace
 from kschedx.base.work import free_of_charge
@@ -148,7 +148,7 @@ def scale_up(world: World, pod: Pod, model: _Model | None = None) -> ScaleUp | N
     if failure is None or not failure.is_certain:
         return answer
     why = Why.BROKEN if failure.state else Why.QUOTED
-    return replace(answer, trouble=Reason(why, (failure.state or failure.message,)))
+    return replace(answer, trouble=why.of(text=failure.state or failure.message))
 
 
 def _least_favourable_first(

@@ -2,7 +2,7 @@
 
 When a simulation starts, these pods become one `NamedPods` workload, which is in no snapshot.
 `OrderedController` in `controllers/ordered.py` replaces them as the operator's row says. `check`
-changes or creates that workload from the custom resources in the manifests (`check/operated.py`).
+changes or creates that workload from the custom resources in the manifests (`deploy/operated/`).
 """
 
 from collections import Counter

@@ -156,7 +156,7 @@ def autoscaler_row(*answers: GroupAnswer) -> str:
     ],
 )
 def test_reason_against_a_new_node_fits_one_line(cause: Cause, has: str, lacks: str) -> None:
-    reason = Reason(Why.NEW_NODE_REJECTS, (Reason(Why.CAUSE, (cause,)),))
+    reason = Why.NEW_NODE_REJECTS.of(reason=Why.CAUSE.of(cause=cause))
     text = autoscaler_row(GroupAnswer("apps", reason))
 
     assert (has in text, lacks in text, len(text) < 85) == (True, False, True)
@@ -164,7 +164,9 @@ def test_reason_against_a_new_node_fits_one_line(cause: Cause, has: str, lacks: 
 
 def test_all_suitable_pools_at_their_maximum_are_named() -> None:
     def full(name: str, size: int) -> GroupAnswer:
-        reason = Reason(Why.SKIPPED_BUT_SUITS, (Reason(Why.AT_MAXIMUM, (size,)), size, size))
+        reason = Why.SKIPPED_BUT_SUITS.of(
+            reason=Why.AT_MAXIMUM.of(maximum=size, pool=""), size=size, maximum=size
+        )
         return GroupAnswer(name, reason, obstacle=Obstacle.LIMIT)
 
     other = GroupAnswer("gpu", Reason(Why.OTHER_POOL_SELECTED), is_own=False)

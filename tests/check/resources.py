@@ -1,6 +1,6 @@
 """Builders of operators' custom resources, and of the pods that they run."""
 
-from kschedx.check.pod_sets import pod_sets_of, whole_of
+from kschedx.deploy.operated.pod_sets import pod_sets_of, whole_of
 from kschedx.snapshot.custom_resources import TYPES
 from kschedx.snapshot.files.convert import convert
 from tests.simulate import operators

@@ -10,9 +10,9 @@ from typing import Any
 from kschedx.answers.check import check
 from kschedx.answers.setup import set_up
 from kschedx.api.release import Release
-from kschedx.check.delivery import ManifestChange
 from kschedx.check.findings import Finding
 from kschedx.check.settings import CheckSettings
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.reports.check import CheckReport
 from kschedx.snapshot.files.manifests import Manifests, read_manifests
 from kschedx.snapshot.snapshot import Snapshot

@@ -112,7 +112,7 @@ def test_printed_command_keeps_the_options(check, monkeypatch):
 def test_lone_manifest_with_a_misspelt_kind_names_the_right_one(check):
     error = check({"new/a.yaml": WEB.replace("Deployment", "DEPLOYMENT")})["error"]
 
-    assert "Deployment of apps/v1 was probably meant" in error
+    assert "Use Deployment of apps/v1" in error
 
 
 @pytest.mark.parametrize(

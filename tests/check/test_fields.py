@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from kschedx.check.suspects import BY_DIAGNOSIS
 from kschedx.explain.diagnoses.table import pod_diagnoses
+from kschedx.safety.suspects import BY_DIAGNOSIS
 from kschedx.snapshot.files import field_positions
 from tests.check.rules.objects import CLAIM, TWO, USES_CLAIM, claim, quota
 from tests.check.sets import budget, cluster, manifests, node, report, workload

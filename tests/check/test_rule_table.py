@@ -4,15 +4,14 @@ To write the rows anew: `python -m tests.check.test_rule_table`.
 """
 
 import importlib
-import pkgutil
 import re
 from pathlib import Path
 from typing import Final
 
 import pytest
 
-from kschedx.check import rules
-from kschedx.check.rules.table import RULE, RULES
+from kschedx.check.rules import RULE, RULE_OF_TOPIC, RULES
+from kschedx.risks.risk import RiskTopic
 
 PAGE: Final = Path(__file__).parents[2] / "docs" / "ci.md"
 START: Final = "<!-- `make generated` writes this table -->\n"
@@ -31,16 +30,13 @@ def with_current_table(page: str) -> str:
     )
 
 
-def test_every_file_is_in_the_table_once() -> None:
-    files = {module.name for module in pkgutil.iter_modules(rules.__path__)} - {"rule", "table"}
-
-    assert sorted(module_name(rule.code) for rule in RULES) == sorted(files)
+def test_every_topic_has_a_rule() -> None:
+    assert RULE_OF_TOPIC.keys() == {*RiskTopic, None}
 
 
 @pytest.mark.parametrize("code", RULE)
-def test_code_is_the_name_of_the_file_in_kebab_case(code: str) -> None:
+def test_code_is_in_kebab_case(code: str) -> None:
     assert re.fullmatch("[a-z]+(-[a-z]+)*", code)
-    assert type(RULE[code]).__module__ == f"{rules.__name__}.{module_name(code)}"
 
 
 @pytest.mark.parametrize("code", RULE)

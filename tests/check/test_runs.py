@@ -5,7 +5,7 @@ import re
 
 import pytest
 
-from kschedx.check.operated import MAX_STAGES
+from kschedx.deploy.operated.changes import MAX_STAGES
 from tests.check.resources import NODES, TAINTED, TOLERATIONS, cpu
 from tests.simulate.clusters import pod
 from tests.simulate.operators import owned, resource

@@ -8,8 +8,8 @@ import pytest
 
 from kschedx.base.errors import KschedxError
 from kschedx.check import baseline
-from kschedx.check.fail_on import Strictness
-from kschedx.check.findings import FailOn, Severity
+from kschedx.check.fail_on import FailOn, Strictness
+from kschedx.check.findings import Severity
 from kschedx.check.settings import CheckSettings, settings_from
 
 

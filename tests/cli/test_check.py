@@ -11,7 +11,7 @@ import jsonschema
 import pytest
 import xmlschema
 
-from kschedx.check.rules.table import RULES
+from kschedx.check.rules import RULES
 from kschedx.cli.main import run
 from kschedx.render.github import render_github
 from kschedx.render.markdown import render_markdown

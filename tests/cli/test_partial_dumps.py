@@ -33,7 +33,7 @@ def saved(path, *items):
     return str(path)
 
 
-def test_insights_archive_is_read_and_lacks_the_holder_of_a_port(tmp_path):
+def test_answer_from_an_insights_archive_says_that_it_has_only_some_pods(tmp_path):
     containers = [{"name": "app", "ports": [{"containerPort": 80, "hostPort": 80}]}]
     reason = "node(s) didn't have free ports for the requested pod ports"
     files = {

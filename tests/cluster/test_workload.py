@@ -16,7 +16,8 @@ from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Workload
 from kschedx.cluster.ownership import Owner, pods_by_owner, pods_of
-from kschedx.cluster.workload import NotCreated, state_of
+from kschedx.cluster.pod_creation import NotCreated
+from kschedx.cluster.workload import state_of
 from kschedx.cluster.workload_progress import why_not_replaced
 from tests.builders import RELEASE, pod, snapshot
 from tests.check import sets

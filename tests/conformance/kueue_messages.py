@@ -20,7 +20,7 @@ from kschedx.kueue.results import (
     FlavorTaint,
     InvalidResources,
     Misfit,
-    Obstacle,
+    QueueObstacle,
     QueueStanding,
     QuotaInUse,
     UncoveredResource,
@@ -28,16 +28,18 @@ from kschedx.kueue.results import (
 )
 
 _JOB_UID: Final = f"{KUEUE_GROUP}/job-uid"
-_INADMISSIBLE: Final[dict[Obstacle | None, str]] = {
-    Obstacle.NO_LOCAL_QUEUE: "LocalQueue {local} doesn't exist",
-    Obstacle.LOCAL_QUEUE_STOPPED: "LocalQueue {local} is inactive",
-    Obstacle.NO_CLUSTER_QUEUE: "ClusterQueue {cluster} doesn't exist",
-    Obstacle.CLUSTER_QUEUE_INACTIVE: "ClusterQueue {cluster} is inactive",
+_INADMISSIBLE: Final[dict[QueueObstacle | None, str]] = {
+    QueueObstacle.NO_LOCAL_QUEUE: "LocalQueue {local} doesn't exist",
+    QueueObstacle.LOCAL_QUEUE_STOPPED: "LocalQueue {local} is inactive",
+    QueueObstacle.NO_CLUSTER_QUEUE: "ClusterQueue {cluster} doesn't exist",
+    QueueObstacle.CLUSTER_QUEUE_INACTIVE: "ClusterQueue {cluster} is inactive",
 }
-_FIXED: Final[dict[Obstacle | None, str]] = {
-    Obstacle.NAMESPACE: "workload namespace doesn't match ClusterQueue selector",
-    Obstacle.QUOTA_TAKEN: "Workload no longer fits after processing another workload",
-    Obstacle.VICTIMS_TAKEN: "Workload has overlapping preemption targets with another workload",
+_FIXED: Final[dict[QueueObstacle | None, str]] = {
+    QueueObstacle.NAMESPACE: "workload namespace doesn't match ClusterQueue selector",
+    QueueObstacle.QUOTA_TAKEN: "Workload no longer fits after processing another workload",
+    QueueObstacle.VICTIMS_TAKEN: (
+        "Workload has overlapping preemption targets with another workload"
+    ),
 }
 _BOUNDS: Final = {
     "limits": "requests must not exceed its limits",
@@ -77,7 +79,7 @@ def quota_reserved_condition(
     if text := _INADMISSIBLE.get(verdict.obstacle):
         local = workload.spec.queue_name
         return "Inadmissible", text.format(local=local, cluster=verdict.cluster_queue)
-    if verdict.obstacle is Obstacle.GATED:
+    if verdict.obstacle is QueueObstacle.GATED:
         return "AdmissionGated", f"Admission is gated by: {workload.metadata.annotations[GATED_BY]}"
     if verdict.last_try:
         return "Pending", try_message(verdict.last_try)
@@ -100,7 +102,7 @@ def try_message(tried: AdmissionTry) -> str:
         for pod_set in tried.pod_sets
         if pod_set.misfits
     )
-    if tried.obstacle is Obstacle.PREEMPTING:
+    if tried.obstacle is QueueObstacle.PREEMPTING:
         return f"{text}. Pending the preemption of {len(tried.victims)} workload(s)"
     return text
 

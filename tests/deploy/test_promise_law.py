@@ -9,6 +9,7 @@ from tests.harms import fixes_of
 from tests.questions import QUESTIONS, answer_to, ask, shared_reading
 
 _OF_THE_CLUSTER = ("-f", "--complete", "--feature-gate")
+_OF_LATER_PODS = re.compile(r"kubectl patch (cronjob|\w+\.[\w.]+)/")
 ASKED = [
     name for name, words in QUESTIONS.items() if words[0] in ("why", "preempt", "simulate-drain")
 ]
@@ -48,6 +49,9 @@ def broken_promises(fix, report):
         and report["outcome"] in ("stuck", "refused")
     ):
         yield f"the goal was promised, and try says: {report['message']}"
+    if _OF_LATER_PODS.search(script_of(fix)):  # `try` tests those pods, but has no table of them
+        yield from [report["message"]] if report["outcome"] == "stuck" else []
+        return
     promised, found = by_workload(fix["effects"]), by_workload(report["effects"])
     for workload in sorted({*promised, *found}):
         one, other = promised.get(workload), found.get(workload)

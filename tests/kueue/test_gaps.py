@@ -2,7 +2,7 @@
 
 import pytest
 
-from kschedx.kueue.results import KueueGap, Obstacle, UncheckedPart
+from kschedx.kueue.results import KueueGap, QueueObstacle, UncheckedPart
 from tests.kueue.objects import Json, flavor, kueue, queue, replay, running, settings, waiting
 
 JOB = waiting("a", "q", 1)
@@ -84,10 +84,10 @@ def test_timeout_is_not_checked_for_pods_that_are_not_ready() -> None:
 
 
 SELECTIVE = queue("q", 4, namespaceSelector={"matchLabels": {"team": "a"}})
-UNREAD: dict[str, tuple[list[Json], Obstacle | None, Obstacle]] = {
-    "LocalQueue": ([], Obstacle.NOT_READ, Obstacle.NO_LOCAL_QUEUE),
-    "ClusterQueue": ([LOCAL_QUEUE], Obstacle.NOT_READ, Obstacle.NO_CLUSTER_QUEUE),
-    "ResourceFlavor": ([LOCAL_QUEUE, CLUSTER_QUEUE], None, Obstacle.CLUSTER_QUEUE_INACTIVE),
+UNREAD: dict[str, tuple[list[Json], QueueObstacle | None, QueueObstacle]] = {
+    "LocalQueue": ([], QueueObstacle.NOT_READ, QueueObstacle.NO_LOCAL_QUEUE),
+    "ClusterQueue": ([LOCAL_QUEUE], QueueObstacle.NOT_READ, QueueObstacle.NO_CLUSTER_QUEUE),
+    "ResourceFlavor": ([LOCAL_QUEUE, CLUSTER_QUEUE], None, QueueObstacle.CLUSTER_QUEUE_INACTIVE),
 }
 
 

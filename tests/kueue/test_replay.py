@@ -2,18 +2,18 @@
 
 import pytest
 
-from kschedx.kueue.results import AboveMaximum, AdmissionState, Obstacle, QuotaInUse
+from kschedx.kueue.results import AboveMaximum, AdmissionState, QueueObstacle, QuotaInUse
 from tests.kueue.objects import Json, flavor, queue, replay, running, waiting
 
-BEHIND: dict[str, tuple[list[Json], Obstacle, str]] = {
+BEHIND: dict[str, tuple[list[Json], QueueObstacle, str]] = {
     "the head of a StrictFIFO queue": (
         [*queue("q", 4, queueingStrategy="StrictFIFO"), waiting("a", "q", 8), waiting("b", "q", 1)],
-        Obstacle.BEHIND_HEAD,
+        QueueObstacle.BEHIND_HEAD,
         "default/a",
     ),
     "a twin": (
         [*queue("q", 4), waiting("a", "q", 8), waiting("b", "q", 8)],
-        Obstacle.TWIN,
+        QueueObstacle.TWIN,
         "default/a",
     ),
     "a head of another queue that sets quota aside": (
@@ -24,7 +24,7 @@ BEHIND: dict[str, tuple[list[Json], Obstacle, str]] = {
             waiting("a", "q", 4),
             waiting("b", "r", 1),
         ],
-        Obstacle.QUOTA_TAKEN,
+        QueueObstacle.QUOTA_TAKEN,
         "default/a",
     ),
     "a head of another queue with the same victim": (
@@ -36,12 +36,12 @@ BEHIND: dict[str, tuple[list[Json], Obstacle, str]] = {
             waiting("a", "q", 2),
             waiting("b", "r", 2),
         ],
-        Obstacle.VICTIMS_TAKEN,
+        QueueObstacle.VICTIMS_TAKEN,
         "default/a",
     ),
     "nobody": (
         [*queue("q", 4), waiting("a", "q", 8), waiting("b", "q", 9)],
-        Obstacle.NO_FLAVOR,
+        QueueObstacle.NO_FLAVOR,
         "",
     ),
 }
@@ -49,7 +49,7 @@ BEHIND: dict[str, tuple[list[Json], Obstacle, str]] = {
 
 @pytest.mark.parametrize(("objects", "obstacle", "behind"), BEHIND.values(), ids=BEHIND.keys())
 def test_workload_names_the_one_that_it_waits_behind(
-    objects: list[Json], obstacle: Obstacle, behind: str
+    objects: list[Json], obstacle: QueueObstacle, behind: str
 ) -> None:
     verdict = replay(flavor(), *objects).workloads["default/b"]
 
@@ -92,7 +92,7 @@ def test_preemptor_is_admitted_once_its_victims_have_left() -> None:
 
     assert result.workloads["default/x"].eviction.by == "default/a"
     assert later.workloads["default/a"].state is AdmissionState.ADMITTED
-    assert result.try_now("default/a").obstacle is Obstacle.PREEMPTING
+    assert result.try_now("default/a").obstacle is QueueObstacle.PREEMPTING
 
 
 def test_quota_beyond_64_bits_is_unlimited() -> None:

@@ -60,13 +60,13 @@ def in_cluster(report):
     return {risk for risk in risks_of(report) if not risk.startswith("undone")}
 
 
-def assert_same_in_check(report, expected):
-    """Its rules on later drains and rollouts also warn of what the change does not cause."""
-    assert risks_of(report) >= expected
-    assert {risk.split()[0] for risk in risks_of(report) - expected} <= {
-        "blocks-drain",
-        "no-rollout",
-    }
+def assert_same_in_check(checked, of_script):
+    """`tried` returns None for a script of which kubectl refuses everything."""
+    verdict, risks = checked["assessment"]["verdict"], risks_of(checked)
+    if of_script is None:
+        assert (verdict, {risk.split()[0] for risk in risks}) == ("refused", {"refused"})
+    else:
+        assert (verdict, risks) == findings(of_script)[:2]
 
 
 def questions_about(file):
@@ -130,7 +130,6 @@ def test_a_script_has_the_risks_of_the_command_for_that_change(name):
         name
         for name, case in RECORDED.items()
         if case["script"].count("kubectl") == case["script"].count("kubectl apply") == 1
-        and not case["failed"]
     ],
 )
 def test_check_has_the_risks_of_an_apply(case, tmp_path):
@@ -139,7 +138,7 @@ def test_check_has_the_risks_of_an_apply(case, tmp_path):
 
     checked = report_of("check", str(file), *cluster_of(case), "--allow-empty")
 
-    assert_same_in_check(checked, risks_of(tried(cluster_of(case), script, "--no-fixes")))
+    assert_same_in_check(checked, tried(cluster_of(case), script, "--no-fixes"))
 
 
 def _image(spec):
@@ -166,17 +165,19 @@ def test_three_commands_find_the_same_risks_and_options_in_a_manifest(workload, 
     snapshot = read_once([cluster[1]], complete=True)
     (item,) = (each for each in rollables(snapshot) if each.name == workload)
     spec = copy.deepcopy(snapshot.original(item)["spec"])
-    edit(spec)
     metadata = {"name": item.name, "namespace": item.namespace}
     manifest = {"apiVersion": "apps/v1", "kind": item.kind_name, "metadata": metadata, "spec": spec}
+    # Without a base, `check` also reports what is wrong with the workload before the change.
+    (base := tmp_path / "old.json").write_text(json.dumps(manifest))
+    edit(spec)
     (file := tmp_path / "new.json").write_text(json.dumps(manifest))
 
     expected = tried(cluster, f"kubectl apply -f {file}")
     upgrade = report_of("simulate-upgrade", "--to", str(file), *cluster)
-    checked = report_of("check", str(file), *cluster)
+    checked = report_of("check", str(file), "--base", str(base), *cluster)
 
     assert risks_of(upgrade) == risks_of(expected)
-    assert_same_in_check(checked, risks_of(expected))
+    assert_same_in_check(checked, expected)
     assert options_of(upgrade) == options_of(checked) == options_of(expected)
 
 

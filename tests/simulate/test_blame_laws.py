@@ -7,11 +7,11 @@ import pytest
 
 from kschedx.answers.setup import set_up
 from kschedx.answers.upgrade import UpgradeOptions, simulate_upgrade
-from kschedx.answers.upgrade_target import default_change, rollables
 from kschedx.api.pod import Pod
 from kschedx.base.record import replace
 from kschedx.cluster.names import top_workload
 from kschedx.cluster.ownership import owner_of
+from kschedx.scenarios.rollout.change import default_change, rollables
 from kschedx.snapshot.files.load import apply_server_defaults
 from kschedx.snapshot.kinds import WORKLOADS
 from kschedx.snapshot.snapshot import key_of

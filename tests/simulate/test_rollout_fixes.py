@@ -300,7 +300,6 @@ def test_a_misspelt_selector_is_corrected_first_and_without_a_patch_command() ->
     first = report.fixes[0]
     assert (first.codes, first.complete, first.commands) == (("correct-node-label",), True, ())
     assert "+   pool: general" in first.diffs[0].lines
-    assert report.suspects[0].path == ("nodeSelector", "pool")
 
 
 def test_a_daemon_sets_request_is_lowered_until_it_fits_the_fullest_node() -> None:

@@ -154,7 +154,7 @@ class NodeGroupAnswers(Autoscaler):
     def _initializing(self, since: str) -> ScaleUp:
         age = age_of(since, self._cluster.calendar) or 0
         is_late = age > RETRY_SECONDS
-        why = Reason(Why.STILL_INITIALIZING, (age,)) if is_late else Reason(Why.INITIALIZING)
+        why = Why.STILL_INITIALIZING.of(age=age) if is_late else Reason(Why.INITIALIZING)
         unknown = GroupAnswer(OTHERS, why, decided=False)
         return replace(_NO_ANSWER, reported=False, answers=(unknown,))
 
@@ -207,7 +207,7 @@ class NodeGroupAnswers(Autoscaler):
             lost = {g: GroupAnswer(g.name, why, decided=False) for g in willing}
             return self._declined(found, {**answers, **lost})
         if node := self._free_node(equal):
-            return replace(found, reason=Reason(Why.ROOM_OF_EXPENDABLE, (node,)))
+            return replace(found, reason=Why.ROOM_OF_EXPENDABLE.of(node=node))
         if any(pod.key in run.packing.placed for run in self._ends):  # it needs no new node
             return self._with_node(found, willing, pod.pod)
         return self._declined(found, {**answers, **{g: self._taken(g) for g in willing}})
@@ -247,7 +247,7 @@ class NodeGroupAnswers(Autoscaler):
         """Yield an "unknown" answer if the snapshot may not show all node groups."""
         examples = (next(iter(names)) for names in self._cluster.grouped(_creator_of).values())
         if creator := group_creator([self._cluster.nodes[name].node for name in examples]):
-            yield GroupAnswer(OTHERS, Reason(Why.GROUPS_ON_DEMAND, (creator,)), decided=False)
+            yield GroupAnswer(OTHERS, Why.GROUPS_ON_DEMAND.of(product=creator), decided=False)
         elif self._status is None:
             yield GroupAnswer(OTHERS, Reason(Why.STATUS_NOT_READ), decided=False)
 

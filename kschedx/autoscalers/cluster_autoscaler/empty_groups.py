@@ -39,13 +39,13 @@ def why_unusable(group: NodeGroup, pod: Pod, snapshot: Snapshot) -> Reason | Non
         )
 
     if excludes(is_other_zone):
-        return Reason(Why.IN_OTHER_ZONE, (group.zone,))
+        return Why.IN_OTHER_ZONE.of(zone=group.zone)
     if excludes(is_other_pool):
         return Reason(Why.OTHER_POOL_SELECTED)
     reported = _reported_taints(snapshot.all(Event))
     own = (t for t in reported if any(may_have_label(part, t.value) for part in group.statuses))
     for taint in untolerated_taints(own, pod.spec.tolerations):
-        return Reason(Why.TAINT_IN_EVENTS, (taint.key, taint.value))
+        return Why.TAINT_IN_EVENTS.of(key=taint.key, value=taint.value)
     return None
 
 

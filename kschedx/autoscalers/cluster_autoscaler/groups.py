@@ -82,9 +82,11 @@ class NodeGroup(Record, eq=False, dict=True):
         return max(room, 0)
 
     @property
-    def limit(self) -> tuple[int] | tuple[int, str]:
-        """The values of a reason about its maximum. One that is shared comes with the pool."""
-        return (self.maximum,) if self.total is None else (self.total, self.pool)
+    def limit(self) -> dict[str, int | str]:
+        """The values of a reason about its maximum. The pool is named if its zones share that."""
+        if self.total is None:
+            return {"maximum": self.maximum, "pool": ""}
+        return {"maximum": self.total, "pool": self.pool}
 
     @cached_property
     def zones(self) -> Counter[str]:
@@ -160,7 +162,7 @@ def _obstacle(info: BackoffInfo) -> Obstacle:
 def _backoff(info: BackoffInfo) -> Reason:
     if info.error_code == _TIMEOUT:
         return Reason(Why.BACKOFF_FOR_TIMEOUT)
-    return Reason(_BACKOFFS[_obstacle(info)], (info.error_code,))
+    return _BACKOFFS[_obstacle(info)].of(error=info.error_code)
 
 
 def node_groups(cluster: ClusterView) -> list[NodeGroup]:

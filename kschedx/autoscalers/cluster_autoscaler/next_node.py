@@ -43,7 +43,7 @@ class NextNodes:
             zones = set(group.zones)
             if group.unmanaged and zones - {template.zone for template in templates}:
                 return GroupAnswer(group.name, Reason(Why.UNMANAGED), is_own=is_own)
-            return GroupAnswer(group.name, Reason(Why.NEW_NODE_REJECTS, (first,)), is_own=is_own)
+            return GroupAnswer(group.name, Why.NEW_NODE_REJECTS.of(reason=first), is_own=is_own)
         if group.skip_reason and not group.upcoming:
             return _skipped(group, group.skip_reason)
         if self._reports and group.status is None:
@@ -51,10 +51,10 @@ class NextNodes:
         good = {t.zone for t, why in zip(templates, reasons, strict=True) if not why}
         for template, why in zip(templates, reasons, strict=True):
             if why and template.zone in good:
-                return GroupAnswer(group.name, Reason(Why.NODES_DIFFER, (why,)), decided=False)
+                return GroupAnswer(group.name, Why.NODES_DIFFER.of(reason=why), decided=False)
         if any(reasons):
             zones = {template.zone for template in templates}
-            why = Reason(Why.ZONE_BY_CHANCE, (len(zones), tuple(sorted(good))))
+            why = Why.ZONE_BY_CHANCE.of(count=len(zones), zones=tuple(sorted(good)))
             return GroupAnswer(group.name, why, decided=False, remedy=Reason(Why.GROUP_PER_ZONE))
         return GroupAnswer(group.name, None)
 
@@ -102,7 +102,7 @@ def _is_meant_for(pod: Pod, node: NodeView) -> bool:
 def _skipped(group: NodeGroup, reason: Reason) -> GroupAnswer:
     is_full = group.obstacle is Obstacle.LIMIT
     if is_full and group.missing:
-        why = Reason(Why.MAY_TAKE_STARTING, (reason, group.missing))
+        why = Why.MAY_TAKE_STARTING.of(reason=reason, starting=group.missing)
         return GroupAnswer(group.name, why, decided=False)
-    why = Reason(Why.SKIPPED_BUT_SUITS, (reason, group.size, group.maximum))
+    why = Why.SKIPPED_BUT_SUITS.of(reason=reason, size=group.size, maximum=group.maximum)
     return GroupAnswer(group.name, why, closeness=1 + is_full, obstacle=group.obstacle)

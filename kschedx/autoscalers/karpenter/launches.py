@@ -77,7 +77,9 @@ class Launches(Record, dict=True):
         if not (pool and is_gone) or pool_name in self.sold_out:
             return None
         refusals = self._refusals(pool)
-        return Reason(Why.LAUNCHES_FAILED, (pool_name, _error(refusals[0]))) if refusals else None
+        return (
+            Why.LAUNCHES_FAILED.of(pool=pool_name, error=_error(refusals[0])) if refusals else None
+        )
 
     def _sold_out(self, pool: NodePool) -> SoldOut | None:
         if not (refusals := self._refusals(pool)):
@@ -122,9 +124,7 @@ class Launches(Record, dict=True):
         health = next((c for c in pool.status.conditions if c.type == REGISTRATION_HEALTHY), None)
         if health and health.status == "False" and not self._has_recovered(pool, health):
             never_joined = health.reason == REGISTRATION_FAILED
-            return (
-                Reason(Why.NEVER_JOINED, (pool.name, "")) if never_joined else _failed(pool, health)
-            )
+            return Why.NEVER_JOINED.of(pool=pool.name) if never_joined else _failed(pool, health)
         newest = max(self._claims(pool), key=_creation, default=None)
         if newest is None or newest.status.provider_id:
             return None
@@ -167,4 +167,4 @@ def _condition(conditions: tuple[Condition, ...], name: str) -> Condition:
 
 def _failed(pool: NodePool, condition: Condition) -> Reason:
     error = condition.message or condition.reason.removeprefix("LaunchFailed")
-    return Reason(Why.LAUNCHES_FAILED, (pool.name, error))
+    return Why.LAUNCHES_FAILED.of(pool=pool.name, error=error)

@@ -119,10 +119,12 @@ class PoolAnswers(Record):
             return replace(answer, obstacle=obstacle)
         if obstacle is Obstacle.FAULT:
             assert answer.reason is not None
-            return GroupAnswer(name, Reason(Why.ONCE_READY, (answer.reason,)), obstacle=obstacle)
+            return GroupAnswer(name, Why.ONCE_READY.of(reason=answer.reason), obstacle=obstacle)
         sold_out = self.launches.sold_out[name]
-        values = sold_out.capacity_types, sold_out.launches, sold_out.error
-        return GroupAnswer(name, Reason(Why.SOLD_OUT, values), obstacle=obstacle)
+        reason = Why.SOLD_OUT.of(
+            kinds=sold_out.capacity_types, launches=sold_out.launches, error=sold_out.error
+        )
+        return GroupAnswer(name, reason, obstacle=obstacle)
 
     def _refusing(self, name: str, planned: Plan) -> GroupAnswer:
         refusal, template = planned.refusals_of(self._pod)[name], planned.templates[name]
@@ -140,27 +142,25 @@ class PoolAnswers(Record):
         why, node_pool = self.planned.skipped[name], self.snapshot.all(NodePool)[name]
         decided = not (name in self.catalogue.partial and why in _NO_TYPES)
         if labels := self.planned.too_few_values.get(name):
-            return GroupAnswer(name, Reason(Why.TOO_FEW_VALUES, (tuple(labels),)), decided)
+            return GroupAnswer(name, Why.TOO_FEW_VALUES.of(keys=tuple(labels)), decided)
         if why == messages.OTHER_PROVIDER:
-            return GroupAnswer(
-                name, Reason(Why.OTHER_PROVIDER, (node_pool.provider,)), decided=False
-            )
+            return GroupAnswer(name, Why.OTHER_PROVIDER.of(group=node_pool.provider), decided=False)
         owner = node_class_of(node_pool, self.snapshot)
         if why == messages.ALL_TYPES_FILTERED_OUT and owner is not None:
             zones = template_requirements(node_pool).get(ZONE)
             subnets = tuple(sorted({subnet.zone for subnet in owner.status.subnets}))
             if zones and not zones.complement and subnets and zones.values.isdisjoint(subnets):
-                values = tuple(sorted(zones.values)), subnets
-                return GroupAnswer(name, Reason(Why.NO_SUBNET, values), decided)
+                reason = Why.NO_SUBNET.of(allowed=tuple(sorted(zones.values)), subnets=subnets)
+                return GroupAnswer(name, reason, decided)
         if why != messages.NOT_READY:
             return GroupAnswer(name, Reason(_SKIPPED[why]), decided)
         conditions = (*(owner.status.conditions if owner else ()), *node_pool.status.conditions)
         states = (  # snapshots hold no messages
-            each.message or Reason(Why.CONDITION, (each.type, each.reason or each.status))
+            each.message or Why.CONDITION.of(type=each.type, state=each.reason or each.status)
             for each in conditions
             if each.status != "True"
         )
-        return GroupAnswer(name, Reason(Why.NOT_READY, (next(states, ""),)))
+        return GroupAnswer(name, Why.NOT_READY.of(state=next(states, "")))
 
     def _zones_unread(self, reason: NodePoolRefusal, template: Template) -> Reason | None:
         """Return a reason if the pod needs certain zones but the NodePool's zones are unknown.
@@ -177,7 +177,7 @@ class PoolAnswers(Record):
             or node_class_of(template.node_pool, self.snapshot) is not None
         ):
             return None
-        return Reason(Why.ZONES_NOT_READ, (node_class.kind, node_class.name))
+        return Why.ZONES_NOT_READ.of(kind=node_class.kind, name=node_class.name)
 
     def _may_know_more(self, reason: NodePoolRefusal, template: Template) -> bool:
         """Return whether the real Karpenter might accept a pod that this model rejects.

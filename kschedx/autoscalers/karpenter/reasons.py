@@ -47,11 +47,11 @@ def reason_of(
     """Return why a NodePool with these limits creates no node for the pod."""
     match refusal:
         case Untolerated():
-            return Reason(Why.UNTOLERATED, (tuple(map(str, refusal.taints)),))
+            return Why.UNTOLERATED.of(taints=tuple(map(str, refusal.taints)))
         case Incompatible():
             return _labels(refusal.reason, of_volumes=refusal.of_volumes)
         case LimitReached(nodes=True):
-            return Reason(Why.NODE_LIMIT, (str(limits[room.NODES]),))
+            return Why.NODE_LIMIT.of(limit=str(limits[room.NODES]))
         case LimitReached():
             return _limit(refusal.left, limits, template.machines, Why.LIMIT)
         case NoDomain():
@@ -59,16 +59,19 @@ def reason_of(
         case NoInstanceType():
             return _no_instance_type(refusal, template, limits, request)
     why = _WITHOUT_VALUES.get(type(refusal))
-    return Reason(why) if why else Reason(Why.QUOTED, (messages.refusal_text(refusal),))
+    return Reason(why) if why else Why.QUOTED.of(text=messages.refusal_text(refusal))
 
 
 def _labels(reason: UnknownLabel | Clashes, *, of_volumes: bool = False) -> Reason:
     if isinstance(reason, UnknownLabel):
         why = Why.VOLUME_LABEL_UNDEFINED if of_volumes else Why.POD_LABEL_UNDEFINED
-        return Reason(why, (reason.label,))
+        return why.of(label=reason.label)
     first = reason.clashes[0]
-    values = first.label, _condition(first.wanted, Why.IN), _condition(first.offered, Why.VALUES)
-    return Reason(Why.VOLUME_LABEL_CLASH if of_volumes else Why.POD_LABEL_CLASH, values)
+    return (Why.VOLUME_LABEL_CLASH if of_volumes else Why.POD_LABEL_CLASH).of(
+        label=first.label,
+        wanted=_condition(first.wanted, Why.IN),
+        offered=_condition(first.offered, Why.VALUES),
+    )
 
 
 def _condition(requirement: KarpenterRequirement, if_allowed: Why) -> Reason:
@@ -78,9 +81,9 @@ def _condition(requirement: KarpenterRequirement, if_allowed: Why) -> Reason:
     """
     limits = (requirement.at_least, requirement.at_most, requirement.min_values)
     if not requirement.values or any(limit is not None for limit in limits):
-        return Reason(Why.QUOTED, (messages.condition_text(requirement),))
+        return Why.QUOTED.of(text=messages.condition_text(requirement))
     why = Why.NOT_IN if requirement.complement else if_allowed
-    return Reason(why, (messages.values_text(requirement, ", "),))
+    return why.of(text=messages.values_text(requirement, ", "))
 
 
 def _limit(
@@ -90,18 +93,25 @@ def _limit(
     for name, rest in sorted(left.items()):
         smallest = min(instance_type.capacity.get(name, 0) for instance_type in machines)
         if smallest > rest and not milli(limits[name]):
-            return Reason(Why.LIMIT_OF_ZERO, (name, str(limits[name])))
+            return Why.LIMIT_OF_ZERO.of(resource=name, limit=str(limits[name]))
         if smallest > rest:
-            used = room.format_amount(name, milli(limits[name]) - rest)
-            return Reason(why, (name, str(limits[name]), used, room.format_amount(name, smallest)))
+            return why.of(
+                resource=name,
+                limit=str(limits[name]),
+                used=room.format_amount(name, milli(limits[name]) - rest),
+                smallest=room.format_amount(name, smallest),
+            )
     return Reason(Why.LIMITS)
 
 
 def _domains(refusal: NoDomain) -> Reason:
     label = refusal.label.removeprefix("topology.kubernetes.io/")
-    counts = tuple(Reason(Why.DOMAIN_HAS, each) for each in sorted(refusal.counts.items()))
+    counts = tuple(
+        Why.DOMAIN_HAS.of(domain=domain, count=count)
+        for domain, count in sorted(refusal.counts.items())
+    )
     shown = counts if len(counts) <= _MAX_COUNTS_SHOWN else ()
-    return Reason(Why.NO_DOMAIN, (refusal.rule, label, shown))
+    return Why.NO_DOMAIN.of(rule=refusal.rule, label=label, counts=shown)
 
 
 def _no_instance_type(
@@ -109,7 +119,7 @@ def _no_instance_type(
 ) -> Reason:
     """Return the first filter that leaves no instance type: labels, offerings, size and so on."""
     if refusal.too_few_values:
-        return Reason(Why.TOO_FEW_VALUES, (refusal.too_few_values,))
+        return Why.TOO_FEW_VALUES.of(keys=refusal.too_few_values)
     wanted = refusal.requirements
     suit = [
         instance_type
@@ -142,8 +152,8 @@ def _unmet(
         if all(clash(machine.requirements, {requirement.key: requirement}) for machine in machines):
             if requirement.key in (ZONE, CAPACITY_TYPE):
                 return _missing_offering({requirement.key: requirement}, machines)
-            return Reason(Why.NO_TYPE_HAS, (_format_requirement(requirement),))
-    return Reason(Why.NO_TYPE_HAS_ALL, (len(machines),))
+            return Why.NO_TYPE_HAS.of(requirement=_format_requirement(requirement))
+    return Why.NO_TYPE_HAS_ALL.of(count=len(machines))
 
 
 def _format_requirement(requirement: KarpenterRequirement) -> str:
@@ -167,7 +177,9 @@ def _missing_offering(wanted: Requirements, machines: Collection[ParsedInstanceT
         for zone in offering.requirements[ZONE].values
     }
     elsewhere = tuple(sorted(sold)) if zones and sold.isdisjoint(zones) else ()
-    return Reason(Why.NOT_FOR_SALE, (tuple(sorted(kinds)), tuple(sorted(zones)), elsewhere))
+    return Why.NOT_FOR_SALE.of(
+        kinds=tuple(sorted(kinds)), zones=tuple(sorted(zones)), offered=elsewhere
+    )
 
 
 def _too_large(
@@ -182,8 +194,8 @@ def _too_large(
         if need + taken <= largest:
             continue
         if not largest:
-            return Reason(Why.RESOURCE_UNKNOWN, (name,))
+            return Why.RESOURCE_UNKNOWN.of(resource=name)
         asked, has = room.format_amount(name, need), room.format_amount(name, largest)
         beside = room.format_amount(name, taken) if taken else ""
-        return Reason(Why.TOO_LARGE, (name, asked, beside, has))
+        return Why.TOO_LARGE.of(resource=name, asked=asked, daemons=beside, largest=has)
     return Reason(Why.TOO_LARGE_TOGETHER)

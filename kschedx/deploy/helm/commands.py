@@ -39,12 +39,12 @@ from kschedx.deploy.helm.rendering import Renderer
 from kschedx.deploy.helm.revisions import (
     DEPLOYED,
     FAILED,
+    HELM_HOOKS,
     UNINSTALLED,
     Content,
     History,
     ReleaseName,
     Revision,
-    annotation_words,
     stored_object,
 )
 from kschedx.deploy.kubectl.flags import Call
@@ -53,15 +53,14 @@ from kschedx.deploy.request import Request
 from kschedx.deploy.script_server import ScriptServer
 from kschedx.deploy.selection import Selection, named_in
 from kschedx.deploy.treatment import Treatment, treatment_of
-from kschedx.ecosystem.deploy_tools import HELM, HELM_HOOK, has_option
+from kschedx.ecosystem.deploy_tools import HELM, has_option
 from kschedx.repository.problems import NotRenderedError, OutOfReachError
 from kschedx.snapshot.admission.field_owners import deployer_of, fields_by_manager
+from kschedx.snapshot.files.hooks import BEFORE_CREATION
 from kschedx.snapshot.kinds import BY_TYPE
 
 Parts = Generator[Command, None, bool]
 """Some parts of a command. The result is whether they have succeeded."""
-_BY_DEFAULT: Final = "before-hook-creation"
-"""The delete policy of a hook that states none."""
 _CREATING: Final = Method(tool=HELM, server_side=False)
 _FORGETS_VALUES: Final = (
     "Helm drops values that the release has now: --reset-then-reuse-values keeps them"
@@ -392,7 +391,7 @@ class _Action(Record, dict=True):
 
     def _hook(self, hook: Named) -> Parts:
         part = self._part(hook)
-        if not (yield from self._delete_hooks([hook], _BY_DEFAULT)):
+        if not (yield from self._delete_hooks([hook], BEFORE_CREATION)):
             return False
         if hook.type not in (Job, Pod):
             return (yield from self._run(WriteManifests(**part, method=_CREATING)))
@@ -409,11 +408,11 @@ class _Action(Record, dict=True):
     def _delete_hooks(self, hooks: Sequence[Named], policy: str) -> Parts:
         """Delete the hooks that have this policy. Helm never deletes a definition."""
         for hook in hooks:
-            policies = annotation_words(hook.manifest, f"{HELM_HOOK}-delete-policy")
+            policies = HELM_HOOKS.delete_policies(metadata_of(hook.manifest))
             kind = treatment_of(hook.kind, hook.name)
             # The rights and the routes of a hook are meant to go with it.
             is_followed = kind in (Treatment.SIMULATED, Treatment.REFERRED_TO)
-            if policy in (policies or (_BY_DEFAULT,)) and is_followed:
+            if policy in policies and is_followed:
                 deletion = _Delete(
                     **self._part(hook), grace_seconds=0, timeout=self.command.timeout
                 )

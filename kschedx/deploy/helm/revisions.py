@@ -14,10 +14,8 @@ from kschedx.deploy.errors import UndecidedError
 from kschedx.deploy.selection import named_in
 from kschedx.ecosystem.deploy_tools import (
     HELM,
-    HELM_HOOK,
     RELEASE_NAME,
     RELEASE_NAMESPACE,
-    words_of,
 )
 from kschedx.repository.builds import items_in, mapping, mappings
 from kschedx.repository.workstation import Workstation
@@ -51,7 +49,9 @@ class Content(Record, dict=True):
     def objects(self) -> dict[ObjectName, Named]:
         """The objects that are no hooks, with the marks that Helm adds."""
         ordinary = (
-            self._marked(each) for each in self.documents if not annotation_words(each, HELM_HOOK)
+            self._marked(each)
+            for each in self.documents
+            if not HELM_HOOKS.events(metadata_of(each))
         )
         return {self.name_of(named): named for each in ordinary for named in named_in(each)}
 
@@ -60,7 +60,7 @@ class Content(Record, dict=True):
 
     def hooks(self, event: str) -> list[Named]:
         """Return the hooks of an event, in the order in which Helm runs them."""
-        due = (each for each in self.documents if event in annotation_words(each, HELM_HOOK))
+        due = (each for each in self.documents if event in HELM_HOOKS.events(metadata_of(each)))
         hooks = [named for each in due for named in named_in(each)]
         return sorted(
             hooks, key=lambda each: (HELM_HOOKS.order(metadata_of(each.manifest)), each.name)
@@ -81,11 +81,6 @@ def stored_object(named: Named, name: ObjectName, snapshot: Snapshot) -> Object 
     if not isinstance(kind := named.kind, Kind):
         return None
     return snapshot.get(kind.type, kind.key(name.name, name.namespace))
-
-
-def annotation_words(document: Any, key: str) -> tuple[str, ...]:
-    """Return the words in one annotation of a document, in lower case as Helm reads them."""
-    return tuple(map(str.lower, words_of(metadata_of(document), key)))
 
 
 class Revision(Record, dict=True):

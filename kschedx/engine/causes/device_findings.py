@@ -20,7 +20,7 @@ _MAX_TEXT_LENGTH: Final = 120
 """The length at which a device selector's CEL expression is cut off in messages."""
 
 
-class Obstacle(Record):
+class DeviceObstacle(Record):
     """The reason why a device cannot be allocated to a request of a ResourceClaim.
 
     If there are several reasons, only the first one found is recorded.
@@ -61,7 +61,7 @@ def _claims(names: Iterable[str]) -> tuple[str, ...]:
     return tuple(f"claim {name}" for name in names)
 
 
-class InUse(Obstacle):
+class InUse(DeviceObstacle):
     """The device is already allocated to a ResourceClaim, in any namespace."""
 
     code: ClassVar[str] = "in-use"
@@ -79,7 +79,7 @@ class InUse(Obstacle):
         return pods or (f"claim {self.claim}, which no pod uses",)
 
 
-class TakenByThisPod(Obstacle):
+class TakenByThisPod(DeviceObstacle):
     """The device has already been chosen for another device request of the same pod."""
 
     code: ClassVar[str] = "taken-by-this-pod"
@@ -90,7 +90,7 @@ class TakenByThisPod(Obstacle):
         return f"chosen for request {self.request}"
 
 
-class NotSelected(Obstacle):
+class NotSelected(DeviceObstacle):
     """The device does not match a selector of the DeviceClass or of the request."""
 
     code: ClassVar[str] = "not-selected"
@@ -150,7 +150,7 @@ def _last_name(source: str) -> str:
     return source.rpartition(".")[2].lstrip("?") or source
 
 
-class CapacityShort(Obstacle):
+class CapacityShort(DeviceObstacle):
     """The device cannot provide the requested amount of a capacity, such as memory.
 
     Either too little is left, or the device does not have this capacity at all, or its
@@ -181,7 +181,7 @@ class CapacityShort(Obstacle):
         return _claims(self.claims)
 
 
-class CounterShort(Obstacle):
+class CounterShort(DeviceObstacle):
     """The device needs more of a shared counter than is left.
 
     A shared counter tracks a resource that several devices draw on, such as the memory of a GPU
@@ -207,7 +207,7 @@ class CounterShort(Obstacle):
         return _claims(self.claims)
 
 
-class Tainted(Obstacle):
+class Tainted(DeviceObstacle):
     """The device has a taint that the ResourceClaim's request does not tolerate."""
 
     code: ClassVar[str] = "tainted"
@@ -223,7 +223,7 @@ class Tainted(Obstacle):
         return f"with taint {taint}{rule}, which the request does not tolerate"
 
 
-class ConstraintViolated(Obstacle):
+class ConstraintViolated(DeviceObstacle):
     """The device cannot be combined with the devices already chosen for the ResourceClaim.
 
     Together they would violate one of the claim's constraints, such as `matchAttribute`.
@@ -248,7 +248,7 @@ class ConstraintViolated(Obstacle):
         return f"with another {self.attribute} than the claim's other devices"
 
 
-class FeatureOff(Obstacle):
+class FeatureOff(DeviceObstacle):
     """The device needs a feature gate that is disabled in this scheduler or on the node."""
 
     code: ClassVar[str] = "feature-off"
@@ -267,7 +267,7 @@ class DeviceGroup(Record):
     driver: str
     pool: str
     devices: tuple[str, ...]
-    obstacle: Obstacle | None
+    obstacle: DeviceObstacle | None
     """The reason why the devices cannot be used; None if they are free and match the request."""
 
     @property

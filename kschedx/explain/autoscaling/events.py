@@ -12,7 +12,7 @@ from kschedx.api.core import ConfigMap
 from kschedx.api.karpenter import NodeClaim, NodePool
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
-from kschedx.autoscalers.reasons import Reason, Why
+from kschedx.autoscalers.reasons import Why
 from kschedx.autoscalers.scale_up import Obstacle, ScaleUp
 from kschedx.base.record import replace
 from kschedx.base.words import join_names, noun_and_names
@@ -241,7 +241,7 @@ def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUp
         lacking = (not name for name, _ in missing_machines(cluster, starting=True))
         if waited <= _JOIN_SECONDS or not any(lacking):
             return ScaleUpReport(forecast)
-        trouble = Reason(Why.NONE_HAS_JOINED, (waited,))
+        trouble = Why.NONE_HAS_JOINED.of(age=waited)
         return ScaleUpReport(replace(forecast, trouble=trouble), overdue=True)
     waited -= node.delay_seconds
     kinds = (NodeClaim, Node) if node.starting else (NodePool,)
@@ -251,7 +251,7 @@ def _with_clock(forecast: ScaleUp, cluster: ClusterView, waited: int) -> ScaleUp
         waited = -begun if node.starting else min(waited, -begun)
     if waited <= (GIVE_UP_SECONDS if node.starting else RETRY_SECONDS):
         return ScaleUpReport(forecast)
-    trouble = Reason(Why.NODE_IS_LATE if node.starting else Why.NONE_HAS_JOINED, (waited,))
+    trouble = (Why.NODE_IS_LATE if node.starting else Why.NONE_HAS_JOINED).of(age=waited)
     return ScaleUpReport(replace(forecast, trouble=trouble), overdue=not node.starting)
 
 

@@ -2,7 +2,6 @@
 
 from kschedx.api.node import Taint
 from kschedx.autoscalers.reasons import Reason, Why
-from kschedx.base.record import replace
 from kschedx.cluster.names import domain_word
 from kschedx.cluster.units import Unit
 from kschedx.engine.causes import claims, neighbours, placement, room
@@ -18,10 +17,10 @@ def in_few_words(reason: Reason | None) -> str:
 
 def _shortened(reason: Reason) -> Reason:
     match reason.values:
-        case (Cause() as cause,):
-            return Reason(Why.QUOTED, (_phrase(cause),))
-        case (Reason() as inner,):
-            return replace(reason, values=(_shortened(inner),))
+        case {"cause": Cause() as cause}:
+            return Why.QUOTED.of(text=_phrase(cause))
+        case {"reason": Reason() as inner, **others} if not others:
+            return reason.why.of(reason=_shortened(inner))
     return reason
 
 

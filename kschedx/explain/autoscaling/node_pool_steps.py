@@ -56,19 +56,19 @@ def _edit_against(
 ) -> tuple[Diff | None, list[Row]]:
     diff, notes = None, list[Row]()
     match reason:
-        case Reason(Why.LIMIT_OF_ZERO, (str(resource), *_)):
+        case Reason(Why.LIMIT_OF_ZERO, {"resource": str(resource)}):
             diff, notes = _higher_limit(pool, resource), [_SWITCHED_OFF]
-        case Reason(Why.LIMIT | Why.LIMIT_FOR_POD, (str(resource), *_)):
+        case Reason(Why.LIMIT | Why.LIMIT_FOR_POD, {"resource": str(resource)}):
             diff = _higher_limit(pool, resource)
         case Reason(Why.NODE_LIMIT):
             diff = _higher_limit(pool, "nodes")
-        case Reason(Why.POD_LABEL_UNDEFINED, (str(key),)):
+        case Reason(Why.POD_LABEL_UNDEFINED, {"label": str(key)}):
             label, path = {key: _required_value(key, evidence.pod)}, "spec.template.metadata.labels"
             diff = diff_of(f"A copy of NodePool {pool.name}", {}, label, path)
-        case Reason(Why.POD_LABEL_CLASH, (str(key), *_)):
+        case Reason(Why.POD_LABEL_CLASH, {"label": str(key)}):
             diff = _copy_with(pool, key, _required_value(key, evidence.pod))
             notes += [Row(Label.NOTE, "the copy's other requirements must allow such machines")]
-        case Reason(Why.NO_SUBNET) | Reason(Why.NOT_FOR_SALE, (_, _, (_, *_))):
+        case Reason(Why.NO_SUBNET) | Reason(Why.NOT_FOR_SALE, {"offered": (_, *_)}):
             node_class = pool.spec.template.spec.node_class_ref
             name = f"{node_class.kind} {node_class.name}"
             diff = field_diff(name, "spec.subnetSelectorTerms", [], [{"id": _SUBNET}])

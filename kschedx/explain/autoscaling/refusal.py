@@ -41,7 +41,9 @@ def held_back_clause(scale_up: ScaleUpReport) -> str:
     """Return the autoscaler's obstacle in a few words, such as "Karpenter is at its cpu limit"."""
     autoscaler, nearest = scale_up.autoscaler, None if scale_up.event else scale_up.forecast.nearest
     match scale_up.obstacle, nearest and nearest.reason:
-        case Obstacle.LIMIT, Reason(why=Why.LIMIT | Why.LIMIT_FOR_POD, values=(resource, *_)):
+        case Obstacle.LIMIT, Reason(
+            why=Why.LIMIT | Why.LIMIT_FOR_POD, values={"resource": resource}
+        ):
             return f"{autoscaler} is at its {resource} limit"
         case Obstacle.LIMIT, _:
             return f"{autoscaler} is at its limit"
@@ -49,7 +51,7 @@ def held_back_clause(scale_up: ScaleUpReport) -> str:
             name = quota_name(scale_up.failure)
             quota = f"the cloud's quota {name}" if name else "a quota of the cloud"
             return f"{quota} allows no new node"
-        case Obstacle.NO_MACHINE, Reason(why=Why.SOLD_OUT, values=((kind,), *_)):
+        case Obstacle.NO_MACHINE, Reason(why=Why.SOLD_OUT, values={"kinds": (kind,)}):
             return f"the cloud has no {kind} capacity for a new node"
         case Obstacle.NO_MACHINE, _:
             return "the cloud has no capacity for a new node"
@@ -57,7 +59,7 @@ def held_back_clause(scale_up: ScaleUpReport) -> str:
             return f"{autoscaler} adds none to a pool that is not ready"
         case _, Reason(why=Why.ONCE_READY) if nearest:
             return f"NodePool {nearest.name} is not ready"
-        case _, Reason(Why.SKIPPED_BUT_SUITS, (Reason(Why.BACKOFF_FOR_TIMEOUT), *_)):
+        case _, Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.BACKOFF_FOR_TIMEOUT)}):
             return "new nodes do not join the cluster"
     return f"{autoscaler} fails to get a new node"
 
@@ -66,7 +68,7 @@ def pool_fault(scale_up: ScaleUpReport) -> str:
     """Return the message of a NodePool that is not ready, such as on a missing image; else ""."""
     nearest = None if scale_up.event else scale_up.forecast.nearest
     match nearest and nearest.reason:
-        case Reason(Why.ONCE_READY, (Reason(Why.NOT_READY, (str(message),)),)):
+        case Reason(Why.ONCE_READY, {"reason": Reason(Why.NOT_READY, {"state": str(message)})}):
             return message
     return ""
 
@@ -80,11 +82,17 @@ def _unsuitable_pool(scale_up: ScaleUpReport) -> str:
         return ""
     pool = f"NodePool {nearest.name}"
     match nearest.reason:
-        case Reason(why=Why.VOLUME_LABEL_CLASH, values=(str(key), Reason(Why.IN, (value,)), _)):
+        case Reason(
+            why=Why.VOLUME_LABEL_CLASH,
+            values={"label": str(key), "wanted": Reason(Why.IN, {"text": value})},
+        ):
             return f"{pool} does not allow {domain_word(key)} {value}, where its volume is"
-        case Reason(why=Why.POD_LABEL_CLASH, values=(str(key), Reason(Why.IN, (value,)), _)):
+        case Reason(
+            why=Why.POD_LABEL_CLASH,
+            values={"label": str(key), "wanted": Reason(Why.IN, {"text": value})},
+        ):
             return f"{pool} does not allow {domain_word(key)} {value}, which the pod requires"
-        case Reason(why=Why.NOT_FOR_SALE, values=(_, tuple(zones), (_, *_))):
+        case Reason(why=Why.NOT_FOR_SALE, values={"zones": tuple(zones), "offered": (_, *_)}):
             return f"{pool} has no subnet in zone {join_names([*map(str, zones)], 'or')}"
         case Reason(why=Why.NO_SUBNET):
             return f"{pool} has no subnet in a zone that it allows"

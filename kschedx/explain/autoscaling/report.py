@@ -189,9 +189,9 @@ class ScaleUpReport(Record):
         if all(pool.name != nearest.name or pool.untolerated for pool in forecast.own_pools):
             return ""
         match nearest.reason:
-            case Reason(why=Why.POD_LABEL_UNDEFINED, values=(label,)):
+            case Reason(why=Why.POD_LABEL_UNDEFINED, values={"label": label}):
                 return f"Add a NodePool whose nodes have the label {label} that the pod requires"
-            case Reason(why=Why.NOT_FOR_SALE, values=(_, (zone,), (_, *_))):
+            case Reason(why=Why.NOT_FOR_SALE, values={"zones": (zone,), "offered": (_, *_)}):
                 return f"Let the EC2NodeClass of NodePool {nearest.name} select a subnet in {zone}"
         return f"Change NodePool {nearest.name}, or add one, so that its nodes suit the pod"
 

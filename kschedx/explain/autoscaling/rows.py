@@ -105,8 +105,11 @@ def _at_maximum(scale_up: ScaleUpReport) -> str:
     sizes = {}
     for answer in scale_up.forecast.answers:
         match answer.reason:
-            case Reason(Why.SKIPPED_BUT_SUITS, (Reason(Why.AT_MAXIMUM, (int(maximum), *of)), *_)):
-                sizes[str(of[0]) if of else answer.name] = maximum
+            case Reason(
+                Why.SKIPPED_BUT_SUITS,
+                {"reason": Reason(Why.AT_MAXIMUM, {"maximum": int(maximum), "pool": str(pool)})},
+            ):
+                sizes[pool or answer.name] = maximum
     fewest, most = min(sizes.values()), max(sizes.values())
     nodes = format_range(fewest, most, format_count(most, "node"))
     if len(sizes) == 1:
@@ -122,31 +125,38 @@ def _refusal(answer: GroupAnswer, scale_up: ScaleUpReport) -> str:
     """Return why the pod's pool gets no node, with its limit and the use of it."""
     pool = _pool(answer.name, scale_up)
     match answer.reason:
-        case Reason(Why.SKIPPED_BUT_SUITS, (Reason(Why.AT_MAXIMUM), *_)):
+        case Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.AT_MAXIMUM)}):
             return _at_maximum(scale_up)
-        case Reason(Why.SKIPPED_BUT_SUITS, (Reason(Why.UNMANAGED), *_)) | Reason(Why.UNMANAGED):
-            return f"none for {pool}"
-        case Reason(Why.SKIPPED_BUT_SUITS, (Reason(why, values), size, maximum)) if (
-            why in _AFTER_FAILURE
+        case Reason(Why.SKIPPED_BUT_SUITS, {"reason": Reason(Why.UNMANAGED)}) | Reason(
+            Why.UNMANAGED
         ):
-            code = f" ({values[0]})" if any(values) and scale_up.failure is None else ""
-            backoff = f"in backoff {_AFTER_FAILURE[why]}{code}"
+            return f"none for {pool}"
+        case Reason(
+            Why.SKIPPED_BUT_SUITS, {"reason": Reason(why, values), "size": size, "maximum": maximum}
+        ) if why in _AFTER_FAILURE:
+            detail = (
+                f" ({values['error']})" if values.get("error") and scale_up.failure is None else ""
+            )
+            backoff = f"in backoff {_AFTER_FAILURE[why]}{detail}"
             return f"{pool} has {size} of at most {maximum} nodes, and is {backoff}"
-        case Reason(Why.FILLED_BY_OTHERS, (int(maximum), *of)):
-            pool = _pool(str(of[0]), scale_up) if of else pool
+        case Reason(Why.FILLED_BY_OTHERS, {"maximum": int(maximum), "pool": str(shared)}):
+            pool = _pool(shared, scale_up) if shared else pool
             nodes = format_count(maximum, "node")
             return f"other waiting pods fill {pool} to its maximum of {nodes}"
-        case Reason(Why.NEW_NODE_REJECTS, (Reason() as cause,)):
+        case Reason(Why.NEW_NODE_REJECTS, {"reason": Reason() as cause}):
             return f"a new node of {pool} would not help: {in_few_words(cause)}"
-        case Reason(Why.LIMIT | Why.LIMIT_FOR_POD, (resource, limit, used, smallest)):
+        case Reason(
+            Why.LIMIT | Why.LIMIT_FOR_POD,
+            {"resource": resource, "limit": limit, "used": used, "smallest": smallest},
+        ):
             use = f"uses {used} of its limit of {limit} {resource}"
             return f"{pool} {use}, and a new node would add at least {smallest}"
         case Reason(
             Why.VOLUME_LABEL_CLASH | Why.POD_LABEL_CLASH,
-            (_, Reason(Why.IN), Reason(Why.VALUES, (values,))),
+            {"wanted": Reason(Why.IN), "offered": Reason(Why.VALUES, {"text": values})},
         ) if any(own.name == answer.name and own.suits for own in scale_up.forecast.own_pools):
             return f"{pool} allows only {values}"
-        case Reason(Why.NO_SUBNET, (tuple(allowed), tuple(subnets))):
+        case Reason(Why.NO_SUBNET, {"allowed": tuple(allowed), "subnets": tuple(subnets)}):
             zones, present = join_names([*map(str, allowed)]), join_names([*map(str, subnets)])
             return f"{pool} allows {zones}, and its subnets are in {present}"
     return f"adds no node to {pool}: {in_few_words(answer.reason)}"

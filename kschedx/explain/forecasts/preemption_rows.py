@@ -64,10 +64,13 @@ def _row(text: str) -> Row:
 
 def name_pods(keys: Iterable[str], evidence: Evidence) -> str:
     """Describe pods by their workloads, such as "pod debug and 2 pods of Deployment web"."""
-    pods = evidence.snapshot.all(Pod)
+    views = evidence.cluster.pod_views()  # a snapshot lacks the pods of a simulation
+    pods = {
+        key: views[key].pod if key in views else evidence.snapshot.all(Pod)[key] for key in keys
+    }
     by_workload: dict[str, list[str]] = {}
-    for key in keys:
-        by_workload.setdefault(evidence.workload_of(pods[key]), []).append(key)
+    for key, pod in pods.items():
+        by_workload.setdefault(evidence.workload_of(pod), []).append(key)
     if len(by_workload) > 1 and all(len(pod_keys) == 1 for pod_keys in by_workload.values()):
         return (
             f"pods {few_names([evidence.name(pod_keys[0]) for pod_keys in by_workload.values()])}"

@@ -32,7 +32,7 @@ from kschedx.fixes import checks
 from kschedx.fixes.commands import kschedx
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.remedy_kinds import RemedyKind
-from kschedx.kueue.results import AdmissionState, KueueGap, Obstacle, QuotaInUse
+from kschedx.kueue.results import AdmissionState, KueueGap, QueueObstacle, QuotaInUse
 from kschedx.rows.row import Label, Row, in_label_order
 
 
@@ -158,11 +158,11 @@ class AdmissionNotChecked(AdmissionDiagnosis):
             return cls("none of Kueue's Workloads was read")
         if part := evidence.decisive_gap:
             return cls(clauses.gap(part, evidence))
-        unknown = evidence.never_fitting or evidence.verdict.obstacle is Obstacle.NOT_READ
+        unknown = evidence.never_fitting or evidence.verdict.obstacle is QueueObstacle.NOT_READ
         return cls("not all of Kueue's queues were read") if unknown else None
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
-        is_read = evidence.verdict.obstacle is not Obstacle.NOT_READ
+        is_read = evidence.verdict.obstacle is not QueueObstacle.NOT_READ
         if evidence.queued.workload and is_read and not evidence.never_fitting:
             by_quota = diagnose_admission(evidence, _BY_QUOTA)
             if not isinstance(by_quota, AdmissionNotChecked):
@@ -307,8 +307,8 @@ class BehindTheHead(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         verdict, now = evidence.verdict, evidence.now
-        fits = now is not None and now.obstacle in (None, Obstacle.PREEMPTING)
-        behind = verdict.behind and (fits or verdict.obstacle is not Obstacle.TWIN)
+        fits = now is not None and now.obstacle in (None, QueueObstacle.PREEMPTING)
+        behind = verdict.behind and (fits or verdict.obstacle is not QueueObstacle.TWIN)
         return cls(verdict.behind) if behind else None
 
     def reason(self, evidence: AdmissionEvidence) -> str:
@@ -491,7 +491,7 @@ def explain_admission(
     held = evidence.holders(evidence.shortfalls[0]) if isinstance(diagnosis, QuotaUsed) else []
     recorded = workload.status.condition("QuotaReserved")
     fits = False if evidence.pending else None if fit is None else fit.unplaced is None
-    replayed = queued.workload is not None and verdict.obstacle is not Obstacle.NOT_READ
+    replayed = queued.workload is not None and verdict.obstacle is not QueueObstacle.NOT_READ
     return AdmissionExplanation(
         workloads=(str(queued.owner),),
         pod_count=queued.pod_count,

@@ -33,8 +33,8 @@ from kschedx.kueue.results import (
     AdmissionTry,
     Inactivity,
     Misfit,
-    Obstacle,
     PodSetQuota,
+    QueueObstacle,
     QuotaAccount,
     QuotaInUse,
     Slot,
@@ -351,7 +351,7 @@ class AdmissionEvidence(Record, dict=True):
         verdict = self.verdict
         if not (self.kueue.quick and verdict.obstacle):
             return verdict.obstacle and self.kueue.replay.try_now(self.workload.key)
-        if verdict.obstacle is Obstacle.TWIN:
+        if verdict.obstacle is QueueObstacle.TWIN:
             verdict = self.kueue.replay.workloads[verdict.behind]
         if (last := verdict.last_try) is None:
             return self._idle if self._idle and self._idle.obstacle else None
@@ -372,7 +372,7 @@ class AdmissionEvidence(Record, dict=True):
     @cached_property
     def never_fitting(self) -> PodSetQuota | None:
         """The pod set that gets no flavor even if all quota is free, if there is one."""
-        idle = self._idle if self.now and self.now.obstacle is Obstacle.NO_FLAVOR else None
+        idle = self._idle if self.now and self.now.obstacle is QueueObstacle.NO_FLAVOR else None
         return next((quota for quota in idle.pod_sets if quota.misfits), None) if idle else None
 
     @cached_property
@@ -497,7 +497,11 @@ class AdmissionEvidence(Record, dict=True):
         if not self.waits:
             return self.verdict.pod_sets
         for found in (self.now, self._idle) if self.now and not self.kueue.quick else ():
-            if found and found.obstacle in (None, Obstacle.PREEMPTING, Obstacle.NO_VICTIMS):
+            if found and found.obstacle in (
+                None,
+                QueueObstacle.PREEMPTING,
+                QueueObstacle.NO_VICTIMS,
+            ):
                 return found.pod_sets
         if self.shortfalls and self.stuck and len(self.verdict.pod_sets) == 1:
             closest = self.shortfalls[0]

@@ -43,7 +43,7 @@ from kschedx.fixes.edits.edit import AmountEdit, Cost, CountEdit, Edit, Edits, S
 from kschedx.fixes.fix import Fix, Fixes
 from kschedx.fixes.queue_rows import queue_rows
 from kschedx.fixes.remedy_kinds import KIND_BY_CODE, RemedyKind
-from kschedx.kueue.results import FlavorLabels, FlavorTaint, Obstacle, Slot
+from kschedx.kueue.results import FlavorLabels, FlavorTaint, QueueObstacle, Slot
 from kschedx.rows.row import Label, Row
 from kschedx.simulate.outcome import AdmissionStage, Outcome
 from kschedx.snapshot.files.convert import convert
@@ -149,10 +149,10 @@ def repairs(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
         if item.spec.stop_policy != api.NOT_STOPPED:
             message = f"start {item.kind_name} {item.name} again, unless it is stopped on purpose"
             yield _patch("repair-stop-policy", message, item, {"stopPolicy": api.NOT_STOPPED})
-    if evidence.verdict.obstacle is Obstacle.DEACTIVATED:
+    if evidence.verdict.obstacle is QueueObstacle.DEACTIVATED:
         message = "activate its Workload again"
         yield _patch("repair-active", message, evidence.workload, {"active": True})
-    if now is not None and now.obstacle is Obstacle.NAMESPACE:
+    if now is not None and now.obstacle is QueueObstacle.NAMESPACE:
         if queue.spec.namespace_selector is None:
             message = f"let {name} accept all namespaces, with namespaceSelector {{}}"
             yield _patch("repair-namespaces", message, queue, {"namespaceSelector": {}})
@@ -219,7 +219,7 @@ def policies(evidence: AdmissionEvidence) -> Iterator[QueueingChange]:
     """Yield changes of the queue's order and of its preemption policy, the mildest first."""
     queue, name, lower = evidence.queue, evidence.queue_name, "LowerPriority"
     is_strict = queue.spec.queueing_strategy == "StrictFIFO"
-    if is_strict and evidence.verdict.obstacle is Obstacle.BEHIND_HEAD:
+    if is_strict and evidence.verdict.obstacle is QueueObstacle.BEHIND_HEAD:
         message = f"set the queueingStrategy of {name} to BestEffortFIFO"
         harm = Row(Label.HARM, "large workloads may wait longer")
         spec = {"queueingStrategy": "BestEffortFIFO"}
@@ -527,7 +527,7 @@ class AdmissionFixSearch:
     def _raises(self) -> Iterator[_Tried]:
         """Yield changes that raise a limit, and else the quota, by what it takes to admit it."""
         evidence, name = self.evidence, self.evidence.queue.name
-        is_tried = evidence.verdict.obstacle is not Obstacle.BEHIND_HEAD
+        is_tried = evidence.verdict.obstacle is not QueueObstacle.BEHIND_HEAD
         for shortage in evidence.shortfalls[:1] if is_tried and not evidence.uncovered else ():
             lender = [(queue, "lendingLimit") for queue in evidence.keepers(shortage)[:1]]
             for queue, field in ((name, "borrowingLimit"), *lender, (name, "nominalQuota")):

@@ -37,7 +37,7 @@ from kschedx.fixes.commands import kubectl
 from kschedx.fixes.diffs import Diff, diff_of, new_object
 from kschedx.fixes.edits.manual import ManualStep
 from kschedx.fixes.remedy_kinds import RemedyKind
-from kschedx.kueue.results import AboveMaximum, FlavorLabels, FlavorTaint, Obstacle
+from kschedx.kueue.results import AboveMaximum, FlavorLabels, FlavorTaint, QueueObstacle
 from kschedx.rows.row import Label, Row
 
 
@@ -157,7 +157,7 @@ class LocalQueueMissing(AdmissionDiagnosis):
 
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
-        if evidence.verdict.obstacle is not Obstacle.NO_LOCAL_QUEUE:
+        if evidence.verdict.obstacle is not QueueObstacle.NO_LOCAL_QUEUE:
             return None
         return cls(evidence.workload.spec.queue_name, tuple(evidence.local_queues))
 
@@ -189,14 +189,14 @@ class QueueInactive(AdmissionDiagnosis):
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         queue, local = evidence.queue_name, f"LocalQueue {evidence.workload.spec.queue_name}"
         match evidence.verdict.obstacle:
-            case Obstacle.LOCAL_QUEUE_STOPPED:
+            case QueueObstacle.LOCAL_QUEUE_STOPPED:
                 return cls(f"{local} is stopped", "its stopPolicy lets it admit nothing")
-            case Obstacle.NO_CLUSTER_QUEUE:
+            case QueueObstacle.NO_CLUSTER_QUEUE:
                 return cls(f"{queue} does not exist", f"{local} points to it")
-            case Obstacle.CLUSTER_QUEUE_INACTIVE:
+            case QueueObstacle.CLUSTER_QUEUE_INACTIVE:
                 cause = f"{queue} {clauses.inactivity(evidence.inactive[0])}"
                 return cls(cause, "that makes the queue inactive, so it admits nothing")
-        if evidence.now is None or evidence.now.obstacle is not Obstacle.NAMESPACE:
+        if evidence.now is None or evidence.now.obstacle is not QueueObstacle.NAMESPACE:
             return None
         detail = "the labels of the namespace do not match the queue's namespaceSelector"
         if evidence.queue.spec.namespace_selector is None:
@@ -205,12 +205,12 @@ class QueueInactive(AdmissionDiagnosis):
 
     def rows(self, evidence: AdmissionEvidence) -> Iterator[Row]:
         yield Row(Label.WHY, self.detail)
-        if evidence.verdict.obstacle is Obstacle.CLUSTER_QUEUE_INACTIVE:
+        if evidence.verdict.obstacle is QueueObstacle.CLUSTER_QUEUE_INACTIVE:
             for inactivity in evidence.inactive[1:]:
                 yield Row(Label.THEN, f"the queue also {clauses.inactivity(inactivity)}")
 
     def manual_steps(self, evidence: AdmissionEvidence) -> Iterator[ManualStep]:
-        if evidence.verdict.obstacle is Obstacle.NO_CLUSTER_QUEUE:
+        if evidence.verdict.obstacle is QueueObstacle.NO_CLUSTER_QUEUE:
             name = evidence.queue_name.removeprefix("ClusterQueue ")
             yield _creation_step("ClusterQueue", [name], "Kueue puts the workload in that queue")
         for inactivity in evidence.inactive:
@@ -411,11 +411,11 @@ class WorkloadHeld(AdmissionDiagnosis):
     @classmethod
     def recognize(cls, evidence: AdmissionEvidence) -> Self | None:
         gate = evidence.workload.metadata.annotations.get(GATED_BY)
-        causes: dict[Obstacle | None, str] = {
-            Obstacle.DEACTIVATED: "its Workload is deactivated",
-            Obstacle.GATED: f"its admission is gated by {gate}",
-            Obstacle.ON_HOLD: "the controller of its job holds it back",
-            Obstacle.BACKOFF: "it was evicted, and Kueue waits before it tries again",
+        causes: dict[QueueObstacle | None, str] = {
+            QueueObstacle.DEACTIVATED: "its Workload is deactivated",
+            QueueObstacle.GATED: f"its admission is gated by {gate}",
+            QueueObstacle.ON_HOLD: "the controller of its job holds it back",
+            QueueObstacle.BACKOFF: "it was evicted, and Kueue waits before it tries again",
         }
         cause = causes.get(evidence.verdict.obstacle)
         return cls(cause) if cause else None
@@ -430,11 +430,11 @@ class WorkloadHeld(AdmissionDiagnosis):
     def outlook(self, evidence: AdmissionEvidence) -> Outlook | None:
         calendar, at = evidence.kueue.calendar, evidence.workload.status.requeue_state.requeue_at
         match evidence.verdict.obstacle:
-            case Obstacle.DEACTIVATED:
+            case QueueObstacle.DEACTIVATED:
                 return STAYS
-            case Obstacle.GATED:
+            case QueueObstacle.GATED:
                 return waits_until("the controller that set the gate removes it")
-            case Obstacle.BACKOFF if at:
+            case QueueObstacle.BACKOFF if at:
                 left = calendar.seconds(at) if calendar.known else None
                 when = f"in {format_duration(left)}" if left and left > 0 else f"at {at}"
                 return waits_until(f"Kueue puts it back in line, {when}")

@@ -15,7 +15,7 @@ from kschedx.kueue.results import (
     FlavorLabels,
     FlavorTaint,
     KueueGap,
-    Obstacle,
+    QueueObstacle,
     QuotaInUse,
     UncheckedPart,
 )
@@ -117,11 +117,11 @@ def place_rows(evidence: AdmissionEvidence) -> Iterator[Row]:
     verdict = evidence.verdict
     if verdict.place is None:
         return
-    is_named = 1 < verdict.place <= _MAX_ROWS and verdict.obstacle is not Obstacle.BEHIND_HEAD
+    is_named = 1 < verdict.place <= _MAX_ROWS and verdict.obstacle is not QueueObstacle.BEHIND_HEAD
     behind = f", behind {evidence.names(evidence.ahead)}" if is_named else ""
     text = f"it is number {verdict.place} in line{behind}"
     yield Row(Label.WHY, text, is_detail=verdict.place == 1)
-    if verdict.obstacle is Obstacle.TWIN:
+    if verdict.obstacle is QueueObstacle.TWIN:
         text = f"Kueue does not try it, because it is just like {evidence.name(verdict.behind)}"
         yield Row(Label.WHY, text, is_detail=True)
 

@@ -17,6 +17,11 @@ from kschedx.fixes.edits.edit import Cost, PodEdit, Step, Wording
 from kschedx.rows.row import Label, Row
 
 
+def class_in_words(name: str, value: int) -> str:
+    """Return words such as "PriorityClass high (1000)". Without a name, the class is new."""
+    return f"PriorityClass {name} ({value})" if name else f"a new PriorityClass of value {value}"
+
+
 class RaisePriority(PodEdit):
     """An edit that gives the pod a higher priority, so that it can preempt other pods."""
 
@@ -38,9 +43,7 @@ class RaisePriority(PodEdit):
     @property
     def class_words(self) -> str:
         """The PriorityClass in words, such as "PriorityClass high (1000)"."""
-        if self.priority_class:
-            return f"PriorityClass {self.priority_class} ({self.priority})"
-        return f"a new PriorityClass of value {self.priority}"
+        return class_in_words(self.priority_class, self.priority)
 
     @property
     def message(self) -> str:

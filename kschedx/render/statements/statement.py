@@ -107,10 +107,8 @@ def of_texts(code: str, texts: Iterable[str], proof: str) -> Iterator[BriefState
     return (BriefStatement(code, text, proof) for text in texts)
 
 
-def of_effects(
-    effects: Sequence[Effect], *, serious: bool, at: str = ""
-) -> Iterator[BriefStatement]:
+def of_effects(effects: Sequence[Effect], *, serious: bool) -> Iterator[BriefStatement]:
     """Yield a statement for each workload that loses pods, the worst first."""
     for index, each in enumerate(effects):
         if each.is_serious == serious and (each.dips or each.disruptions):
-            yield BriefStatement("fewer-ready-pods", effect_sentence(each), f"{at}/effects/{index}")
+            yield BriefStatement("fewer-ready-pods", effect_sentence(each), f"/effects/{index}")

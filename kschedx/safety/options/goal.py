@@ -32,8 +32,8 @@ from kschedx.fixes.harm import harm
 from kschedx.fixes.remedy_kinds import RemedyKind
 from kschedx.fixes.search import Trial
 from kschedx.risks.risk import Risk, RiskCode
-from kschedx.safety.assess import Assessed, Depth, assess_one_order
-from kschedx.safety.left_behind import stuck_next_rollout
+from kschedx.safety.assessed import Assessed, Depth
+from kschedx.safety.look_ahead import assess_one_order
 from kschedx.safety.next_restart import Restart
 from kschedx.safety.parts import drain_in, rollouts_in, script_in
 from kschedx.safety.workload_risks import workload_risks
@@ -353,8 +353,6 @@ class Tried(Record, dict=True):
             return False
         if why_undecided(run.world, goal.owner) or run.result.reader.effect(goal.owner).is_short:
             return False
-        if risk.code is RiskCode.NO_ROLLOUT:
-            return not any(stuck_next_rollout(rollouts_in(run)[goal.owner]))
         restarts = self.assessed.restarts if risk.code is RiskCode.NO_RESTART else None
         if restarts and restarts.is_unknown(goal.owner):
             return False

@@ -51,7 +51,7 @@ from kschedx.fixes.search import FixProblem, SearchLimits, Trial, search
 from kschedx.fixes.strategies import leaner_strategies
 from kschedx.risks.risk import Risk, RiskCode
 from kschedx.rows.row import Label, Row, simulated
-from kschedx.safety.assess import Depth
+from kschedx.safety.assessed import Depth
 from kschedx.safety.options.goal import Goal, Option, Tried
 from kschedx.safety.options.wording import with_next_rollout
 from kschedx.scenarios.pending_pod import evidence_of

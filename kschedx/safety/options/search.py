@@ -19,9 +19,10 @@ from kschedx.fixes.harm import is_deep_cut
 from kschedx.fixes.order import choose, sort_key, would_be_shown
 from kschedx.fixes.request_limits import limit_rows
 from kschedx.fixes.search import FixProblem, SearchLimits, search
+from kschedx.risks.origin import NEXT_ROLLOUT
 from kschedx.risks.outcomes import change_outcome
-from kschedx.risks.risk import ChangeOutcome, Risk, RiskCode
-from kschedx.safety.assess import Assessed
+from kschedx.risks.risk import ChangeOutcome, Risk, RiskCode, RiskTopic
+from kschedx.safety.assessed import Assessed
 from kschedx.safety.options import availability
 from kschedx.safety.options.drain_advice import manual_fixes
 from kschedx.safety.options.drains import advice_for_drain, for_stuck_drain
@@ -124,7 +125,10 @@ def find_options(assessed: Assessed, *, wants_all: bool = True) -> Options:
     advice = [fix for each in assessed.rollouts[:1] for fix in steps_to_go_on(each.stuck)]
     if assessed.drain and not assessed.drain.blockers:
         advice += manual_fixes(assessed.drain.worst, assessed.drain.run)
-    advice += advice_for_failure(assessed.assessment.risks[0], assessed.worst.world)
+    worst = assessed.assessment.risks[0]
+    advice += advice_for_failure(worst, assessed.worst.world)
+    if worst.origin is not None and worst.topic is not RiskTopic.DELETED_CLAIM:
+        advice += worst.origin.fixes
     return replace(first, items=choose(advice))
 
 
@@ -164,7 +168,8 @@ def goals_of(assessed: Assessed, *, wants_all: bool) -> Iterator[Goal]:
     )
     for risk in () if is_stuck else risks:
         has_owner = risk.workload is not None or risk.code is RiskCode.OUTAGE
-        if has_owner and risk.code in PROPOSERS and risk.key not in of_parts:
+        is_simulated = risk.origin is None or risk.origin.about == NEXT_ROLLOUT
+        if has_owner and is_simulated and risk.code in PROPOSERS and risk.key not in of_parts:
             run = assessed.run_with(risk)
             has_restarts = risk.code is RiskCode.NO_RESTART and run is assessed.worst
             yield goal(risk, run, assessed=assessed if has_restarts else None)

@@ -10,7 +10,7 @@ from kschedx.rows.row import Label, Row
 from kschedx.scenarios.drain.evicted_pods import pending_rows, refused_rows
 from kschedx.scenarios.drain.kubectl import BlockReason, UnevictedPod
 from kschedx.scenarios.drain.maintenance import SimulatedMaintenance
-from kschedx.scenarios.drain.operators.reaction import Obstacle
+from kschedx.scenarios.drain.operators.reaction import OperatorHold
 from kschedx.scenarios.drain.report import DrainSummary
 from kschedx.scenarios.missing_pods import pod_name, why_no_place
 from kschedx.scenarios.pods import name_pods, state_on_node, why_not_removed
@@ -54,7 +54,7 @@ def _several_budgets(simulated: SimulatedMaintenance, first: UnevictedPod) -> Dr
     return DrainSummary(f"{len(keys)} PodDisruptionBudgets cover the same pod", rows)
 
 
-def _of_operator(simulated: SimulatedMaintenance, key: str, obstacle: Obstacle) -> DrainSummary:
+def _of_operator(simulated: SimulatedMaintenance, key: str, obstacle: OperatorHold) -> DrainSummary:
     why, live = Row(Label.WHY, obstacle.reason), obstacle.waits_for
     summary = DrainSummary(f"PodDisruptionBudget {key} {obstacle.cause}", (why,))
     if live is None:

@@ -12,13 +12,11 @@ from kschedx.scenarios.missing_pods import why_no_place
 from kschedx.simulate.live_pod import LivePod
 
 
-def pending_rows(
-    simulated: SimulatedMaintenance, live: LivePod, *, in_full: bool = False
-) -> Iterator[Row]:
+def pending_rows(simulated: SimulatedMaintenance, live: LivePod) -> Iterator[Row]:
     """Yield the reason why a pod is Pending as a row, for a verdict about something else."""
     summary = why_no_place(simulated.world, live)
     yield Row(Label.WHY, f"{summary.symptom}: {summary.cause}", is_replayed=True)
-    yield from (row if in_full else row.as_detail() for row in summary.rows)
+    yield from (row.as_detail() for row in summary.rows)
 
 
 def refused_rows(refusals: Mapping[Owner, CreationRefusal]) -> Iterator[Row]:

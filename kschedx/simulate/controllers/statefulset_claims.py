@@ -11,10 +11,10 @@ collection. Owner references are updated only while `whenScaled` is Delete, and 
 changes. The volume of a deleted claim stays bound to it, so no other claim can use the volume.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.api.meta import ObjectMeta, OwnerReference
+from kschedx.api.meta import Object, ObjectMeta, OwnerReference
 from kschedx.api.pod import ClaimVolume, Pod, Volume
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.workloads.statefulset import StatefulSet
@@ -25,6 +25,7 @@ from kschedx.engine.causes.simulation import Unknown
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 from kschedx.snapshot.kinds import BY_TYPE
+from kschedx.snapshot.snapshot import Snapshot
 
 DELETE: Final = "Delete"
 _POD: Final = "Pod"
@@ -112,6 +113,23 @@ def follow_deletion_policy(world: World, item: Workload) -> None:
 def deletes_claims_with_set(item: Workload) -> bool:
     """Whether the claims of a workload's pods are deleted with the workload."""
     return item.claim_retention is not None and item.claim_retention.when_deleted == DELETE
+
+
+def claims_by_ordinal(item: Workload, cluster: Snapshot) -> Iterator[PersistentVolumeClaim]:
+    """Yield the existing claims of the pods that a StatefulSet wants."""
+    starts = {f"{template.metadata.name}-{item.name}" for template in item.claim_templates}
+    claims = cluster.in_namespace(PersistentVolumeClaim, item.namespace) if starts else {}
+    for _, claim in sorted(claims.items()):
+        start, _, number = claim.name.rpartition("-")
+        if start in starts and number.isdecimal():
+            yield from [claim] if 0 <= int(number) - item.first_ordinal < item.replicas else []
+
+
+def claims_deleted_with(item: Object, cluster: Snapshot) -> Iterable[PersistentVolumeClaim]:
+    """Return the claims that the garbage collector deletes together with an object."""
+    if isinstance(item, Workload) and deletes_claims_with_set(item):
+        return claims_by_ordinal(item, cluster)
+    return ()
 
 
 def _claims(world: World, item: Workload, live: LivePod) -> Iterator[PersistentVolumeClaim]:

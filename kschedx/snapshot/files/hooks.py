@@ -28,7 +28,9 @@ _BEFORE: Final = frozenset({"pre-install", "pre-upgrade", "PreSync"})
 _AFTER: Final = frozenset({"post-install", "post-upgrade", "PostSync"})
 _BESIDE: Final = frozenset({"Sync", "crd-install"})
 _INSTALL: Final = frozenset({"pre-install", "post-install"})
-_DELETED_FIRST: Final = frozenset({"before-hook-creation", "BeforeHookCreation"})
+BEFORE_CREATION: Final = "before-hook-creation"
+"""The delete policy of a hook that states none."""
+_DELETED_FIRST: Final = frozenset({BEFORE_CREATION, "beforehookcreation"})
 
 
 class Hook(Record):
@@ -109,10 +111,12 @@ class HookRules(Record):
 
     def deletes_first(self, item: Object) -> bool:
         """Return whether the object is a hook whose previous instance is deleted before it runs."""
-        policies = [
-            w for key in self.deploy_tool.hooks for w in words_of(item, f"{key}-delete-policy")
-        ]
-        return bool(self._due(item)) and (not policies or not _DELETED_FIRST.isdisjoint(policies))
+        return bool(self._due(item)) and not _DELETED_FIRST.isdisjoint(self.delete_policies(item))
+
+    def delete_policies(self, item: Object) -> list[str]:
+        """Return when the tool deletes a hook, in lower case as Helm reads it."""
+        keys = (f"{key}-delete-policy" for key in self.deploy_tool.hooks)
+        return [word.lower() for key in keys for word in words_of(item, key)] or [BEFORE_CREATION]
 
     def runs(self, item: Object) -> bool:
         """Return whether deploying the manifests creates the object, as a hook or otherwise."""

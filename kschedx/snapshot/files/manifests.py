@@ -25,7 +25,6 @@ from kschedx.api.workloads.workload import PodOwner, Workload
 from kschedx.base.errors import KschedxError
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import Record, cached_property, field, replace
-from kschedx.base.similar import meant_name
 from kschedx.base.words import format_count, join_names, printable
 from kschedx.ecosystem.custom_resources import text_at
 from kschedx.ecosystem.deploy_tools import ARGO_CD_HOOK
@@ -48,8 +47,7 @@ from kschedx.snapshot.files.unrendered import (
     split,
     tool_for,
 )
-from kschedx.snapshot.kinds import ALL, MERGED, POD_OWNERS, WITH_ORIGINAL, WORKLOADS_BY_NAME, Kind
-from kschedx.snapshot.other_objects import is_custom
+from kschedx.snapshot.kinds import MERGED, WITH_ORIGINAL, WORKLOADS_BY_NAME, Kind
 from kschedx.snapshot.snapshot import Original, Snapshot, Source, decoded, key_of
 
 if TYPE_CHECKING:
@@ -131,15 +129,6 @@ class ManifestBuilder(SnapshotBuilder):
         if item is not None and (item.makes_pods or item.replica_range is not None):
             self.custom[item.group, kind, item.namespace, item.name] = item
             return
-        if meant := _meant_kind(api_version, kind):
-            namespace = text_at(value, "metadata.namespace") or self._namespace
-            why = (
-                f"{api_version} has no kind {kind}, "
-                f"so {meant.kind} of {meant.api_version} was probably meant"
-            )
-            name = text_at(value, "metadata.name")
-            self.patches.append(Unread(meant.kind, namespace, name, source, why))
-            return
         self.skip(kind)
 
     def add(self, kind: Kind, item: Object, source: Source, original: Original) -> None:
@@ -179,14 +168,6 @@ class ManifestBuilder(SnapshotBuilder):
             )
         why = f"it is a patch or incomplete: {missing}"
         self.patches.append(Unread(kind, item.namespace or self._namespace, item.name, source, why))
-
-
-def _meant_kind(api_version: str, kind: str) -> Kind | None:
-    """Return the built-in kind with pods that a misspelt kind or a wrong apiVersion stands for."""
-    if is_custom(api_version) or not api_version:
-        return None
-    known = {row.kind: row for row in ALL if row.type in (Pod, *POD_OWNERS) and not row.custom}
-    return known.get(kind) or known.get(meant_name(kind, known))
 
 
 def _pod_spec(item: Object) -> PodSpec | None:

@@ -5,9 +5,9 @@ from pathlib import Path
 
 from kschedx.answers.check import check
 from kschedx.answers.setup import set_up
-from kschedx.check.delivery import ManifestChange
-from kschedx.check.rules.table import RULE
+from kschedx.check.rules import RULE
 from kschedx.check.settings import CheckSettings
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.schedulers.choice import SchedulerChoice
 from kschedx.snapshot.files.manifests import read_manifests
 from tests.check.rules.objects import TWO

@@ -4,7 +4,7 @@ import pytest
 
 from kschedx.answers.check import check
 from kschedx.answers.setup import set_up
-from kschedx.check.delivery import ManifestChange
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.schedulers.choice import SchedulerChoice
 from tests.check.rules.cases.unknown_field import CASES
 from tests.check.sets import (

@@ -8,10 +8,10 @@ from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
 from kschedx.base.record import replace
-from kschedx.check.diagnosed_pod import DiagnosedPod
 from kschedx.cluster.events import Reported
 from kschedx.fixes.edits.resources import largest_request
 from kschedx.fixes.remedy_kinds import RemedyKind
+from kschedx.safety.manifests.diagnosed_pod import DiagnosedPod
 from tests.builders import node, pod, replay, setup, snapshot
 from tests.explain.diagnoses.answers import ROLE, advice, answer
 from tests.explain.diagnoses.placed_pods import (

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from kschedx.api.json_patch import patched
 from kschedx.api.release import parse_release
-from kschedx.check.delivery import ManifestChange, plan_delivery
+from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
 from kschedx.scenarios.rollout.description import describe
 from kschedx.scenarios.rollout.report import RolloutRun
 from kschedx.schedulers.kube.cycle import KubeScheduler

@@ -25,7 +25,7 @@ from typing import Final
 
 import yaml
 
-from kschedx.cluster.views import latest_time
+from kschedx.cluster.clock import latest_time
 from kschedx.snapshot.kinds import kind_of
 from kschedx.snapshot.snapshot import TAKEN_AT
 from tests.case_files import REPORT_CASES

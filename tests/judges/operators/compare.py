@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.json_patch import as_document
 from kschedx.api.pod import Pod
-from kschedx.check.delivery import ManifestChange, plan_delivery
 from kschedx.cluster.references import ObjectIdentity
+from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
 from kschedx.ecosystem.operator_budgets import BUDGET_RULES
 from kschedx.ecosystem.operators import OWNER_KINDS, REPLICAS
 from kschedx.fixes.edits.drains import SetOperatorField

@@ -18,8 +18,8 @@ from kschedx.api.quantity import nano
 from kschedx.api.release import Release, parse_release
 from kschedx.api.workloads.leaderworkerset import GROUP_KEY_LABEL, WORKER_INDEX_LABEL
 from kschedx.base.record import replace
-from kschedx.check.applied import apply
-from kschedx.check.delivery import ManifestChange, plan_delivery
+from kschedx.deploy.gitops.applying import Applying
+from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
 from kschedx.fixes.edits.edit import PodEdit
 from kschedx.fixes.fix import Fix
 from kschedx.schedulers.kube.cycle import KubeScheduler
@@ -153,7 +153,8 @@ def derived_differences(record: Raw) -> list[str]:
     items, release = record["before"]["items"], _release(record)
     empty = _snapshot(record, (item for item in items if "namespace" not in item["metadata"]))
     change = ManifestChange(parse_manifests(json.dumps(record["manifest"]), record["id"]))
-    applied = apply(plan_delivery(change, empty, release), control_plane(KubeScheduler(release)))
+    plane = control_plane(KubeScheduler(release))
+    applied = Applying.of(plan_delivery(change, empty, release), plane).simulate()
     derived = Counter(_fields(live.pod, record) for live in applied.world.store.pods.values())
     real = Counter(_fields(pod, record) for pod in _pods(record, items))
     return [

@@ -11,8 +11,8 @@ from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import simulate_upgrade
 from kschedx.answers.why import WhyQuestion, why
 from kschedx.api.release import Release
-from kschedx.check.delivery import ManifestChange
 from kschedx.cluster.revisions import with_restart_annotation
+from kschedx.deploy.gitops.delivery import ManifestChange
 from kschedx.render.text.page import Style
 from kschedx.render.text.why import render_why
 from kschedx.schedulers.legacy.cycle import LegacyScheduler

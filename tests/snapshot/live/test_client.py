@@ -185,7 +185,8 @@ def test_credentials_are_not_sent_to_another_server_after_a_redirect(
             refusal = pytest.raises(KschedxError, match="redirects to another server")
             with nullcontext() if followed else refusal:
                 assert connect(ClusterOptions(kubeconfig=str(path))).get("/version").status == 200
-    assert [request.headers["Authorization"] for request in requests] == ["Bearer t"] * followed
+    tokens_sent = [request.headers["Authorization"] for request in requests]
+    assert tokens_sent == (["Bearer t"] if followed else [])
 
 
 def test_endless_redirects_are_an_error(tmp_path: Path) -> None:

@@ -17,10 +17,10 @@ from kschedx.engine.causes.device_findings import (
     ConstraintViolated,
     CounterShort,
     DeviceGroup,
+    DeviceObstacle,
     FeatureOff,
     InUse,
     NotSelected,
-    Obstacle,
     RequestFindings,
     Tainted,
     TakenByThisPod,
@@ -70,7 +70,7 @@ class DeviceShortage(Record):
         return [group for group in self.request.groups if not group.other_class]
 
     @property
-    def obstacles(self) -> list[Obstacle]:
+    def obstacles(self) -> list[DeviceObstacle]:
         """The reasons why devices of the requested class are unusable, the most common first."""
         groups = sorted(self.groups, key=lambda group: -len(group.devices))
         return [group.obstacle for group in groups if group.obstacle is not None]
@@ -331,7 +331,7 @@ def device_shortage(evidence: Evidence) -> DeviceShortage:
     return shortage
 
 
-def main_obstacle(shortage: DeviceShortage) -> Obstacle | None:
+def main_obstacle(shortage: DeviceShortage) -> DeviceObstacle | None:
     """Return the most common reason why devices are unsuitable, other than being in use."""
     if shortage.device_count < (shortage.request.count or 0):
         return None

@@ -226,7 +226,7 @@ class KubeletSilent(PlacedDiagnosis):
         others = sum(pod.pending and not pod.status.container_statuses for pod in pods)
         also = f", nor for {format_count(others, 'other pod')} there" if others else ""
         yield Row(Label.FOUND, f"no container status for the pod{also}")
-        if sign := sign_of_a_miss(evidence):
+        if sign := why_kubelet_missed_pod(evidence):
             yield Row(Label.FOUND, sign)
 
 
@@ -236,7 +236,7 @@ def is_export(evidence: Evidence) -> bool:
     return not (metadata.uid or metadata.creation_timestamp or evidence.pod.status.conditions)
 
 
-def sign_of_a_miss(evidence: Evidence) -> str:
+def why_kubelet_missed_pod(evidence: Evidence) -> str:
     """Return why the kubelet seems to work and to have missed the pod; empty without evidence."""
     progress = progress_of(evidence)
     node = evidence.cluster.nodes.get(evidence.pod.spec.node_name)

@@ -8,6 +8,7 @@ from kschedx.api.node import Node
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import PODS
 from kschedx.base.words import few_names, join_names, noun_and_names
+from kschedx.cluster.claims import named_claims
 from kschedx.cluster.daemon_pods import target_node_of
 from kschedx.cluster.events import Reported, events_of
 from kschedx.cluster.host_ports import ports_overlap
@@ -99,8 +100,7 @@ class NotReplayed(Diagnosis):
             tolerated = {toleration.key for toleration in pod.spec.tolerations}
             for key in tolerated & {*CONTROL_PLANE} - {taint[1]}:
                 yield Row(Label.FOUND, f"it tolerates {key}, but that is another key")
-        mounted = (volume.persistent_volume_claim for volume in pod.spec.volumes)
-        claims = [mount.claim_name for mount in mounted if mount]
+        claims = named_claims(pod.spec)
         if claims and self.has_reason(CLAIM_REASON):
             yield Row(Label.NEEDS, noun_and_names("claim", claims))
 

@@ -8,9 +8,9 @@ from kschedx.engine.causes.device_findings import (
     CapacityShort,
     ConstraintViolated,
     CounterShort,
+    DeviceObstacle,
     FeatureOff,
     NotSelected,
-    Obstacle,
     Tainted,
     TakenByThisPod,
 )
@@ -101,7 +101,7 @@ _GATED_PROGRAMS: Final = "The flags of kube-scheduler and kube-apiserver"
 _REQUEST: Final = "The request in the claim or its template"
 
 
-def _claim_diff(obstacle: Obstacle, shortage: DeviceShortage) -> Diff | None:
+def _claim_diff(obstacle: DeviceObstacle, shortage: DeviceShortage) -> Diff | None:
     """Return the change of the part of the claim that the devices fail."""
     request = shortage.request
     if isinstance(obstacle, TakenByThisPod):  # a constraint may be why no other device joins it

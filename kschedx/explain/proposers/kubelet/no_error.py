@@ -10,7 +10,7 @@ from kschedx.explain.diagnoses.kubelet.no_error import (
     NotStarted,
     OwnNodeDown,
     is_export,
-    sign_of_a_miss,
+    why_kubelet_missed_pod,
 )
 from kschedx.explain.diagnoses.kubelet.placed import progress_of
 from kschedx.explain.diagnoses.nodes.near_labels import meant_node
@@ -120,7 +120,7 @@ class KubeletSilentProposer(Proposer):
         if is_export(evidence):
             yield save_step(evidence.snapshot, "pods")
             return
-        if sign_of_a_miss(evidence):
+        if why_kubelet_missed_pod(evidence):
             yield from deletion_steps(evidence)
         restart = "if the log lacks the pod, restart the kubelet: containers keep running"
         yield _kubelet_log_step(evidence, Row(Label.NOTE, restart))

@@ -20,7 +20,7 @@ from kschedx.scenarios.drain.operators.reaction import (
     DomainReaction,
     FreezeReaction,
     HealthReaction,
-    Obstacle,
+    OperatorHold,
     Reaction,
     SwitchoverReaction,
     lifted,
@@ -138,7 +138,7 @@ class Operators:
         """Whether an operator changes what the budget allows, so that its numbers prove nothing."""
         return self._reaction_of(key) is not None
 
-    def obstacle(self, key: str, blocked: LivePod) -> Obstacle | None:
+    def obstacle(self, key: str, blocked: LivePod) -> OperatorHold | None:
         """Return why an operator lets the budget `key` keep the pod; None if no operator does."""
         reaction = self._reaction_of(key)
         found = None if reaction is None else reaction.obstacle(blocked)

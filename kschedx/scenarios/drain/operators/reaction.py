@@ -13,7 +13,7 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.simulation import Simulation
 
 
-class Obstacle(Record):
+class OperatorHold(Record):
     """The reason why an operator keeps its budget from allowing an eviction."""
 
     cause: str
@@ -52,7 +52,7 @@ class Reaction(ABC):
         """Whether this reaction decides what the budget allows, so that its numbers do not."""
 
     @abstractmethod
-    def obstacle(self, blocked: LivePod) -> Obstacle | None:
+    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
         """Return why a budget that this reaction governs keeps the pod; None if nothing does."""
 
     def pods(self) -> list[LivePod]:
@@ -129,13 +129,13 @@ class SwitchoverReaction(Reaction):
                 return True
         return self._relabel()
 
-    def obstacle(self, blocked: LivePod) -> Obstacle | None:
+    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
         operator, row = self.rules.operator, self._row
         cause = f"keeps the primary, and {operator} cannot switch over"
         replicas = [live for live in self.pods() if live.key != self._primary]
         ready = [live for live in replicas if is_up(live)]
         if self._has_given_up(blocked) and (ready or not replicas):
-            return Obstacle(
+            return OperatorHold(
                 f"keeps the primary, which {operator} has not moved",
                 f"{operator} acts only on a new cordon, and {blocked.node} was cordoned before",
                 may_end="the operator may still be at work, if that was a moment ago",
@@ -145,18 +145,20 @@ class SwitchoverReaction(Reaction):
             )
         if self._instances == 1:
             alone = f"{self.resource} has only one instance, so there is no replica to promote"
-            return None if row.deletes_pods else Obstacle(cause, alone, lasting=True)
+            return None if row.deletes_pods else OperatorHold(cause, alone, lasting=True)
         waits = row.needs_all_replicas and all(live.node for live in replicas)
         if waits and len(ready) < self._instances - 1:
             count = f"only {len(ready) + 1} of {self._instances} are"
             needs = (
                 f"{operator} waits until all instances of {self.resource} are Ready, and {count}"
             )
-            return Obstacle(cause, needs, first_down(replicas))
+            return OperatorHold(cause, needs, first_down(replicas))
         if not ready:
-            return Obstacle(cause, f"{self.resource} has no Ready replica", first_down(replicas))
+            return OperatorHold(
+                cause, f"{self.resource} has no Ready replica", first_down(replicas)
+            )
         if all(map(self._is_leaving, ready)):
-            return Obstacle(
+            return OperatorHold(
                 cause,
                 f"all replicas of {self.resource} are on cordoned nodes too",
                 advice=(
@@ -165,7 +167,7 @@ class SwitchoverReaction(Reaction):
                 ),
             )
         if waits and any(live.node == blocked.node for live in ready):
-            return Obstacle(cause, f"{operator} waits until no replica is on {blocked.node}")
+            return OperatorHold(cause, f"{operator} waits until no replica is on {blocked.node}")
         return None
 
     def _has_given_up(self, primary: LivePod) -> bool:
@@ -266,15 +268,15 @@ class HealthReaction(Reaction):
             self.disruption.rewrite(budget.namespace, [replace(budget, spec=spec)])
         return spec != budget.spec
 
-    def obstacle(self, blocked: LivePod) -> Obstacle | None:
+    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
         operator, healthy = self.rules.operator, self._row.healthy
         if self._lone_role:
             alone = f"{self.resource} has only one {self._lone_role} node"
             reason = f"{operator} allows none while {alone}"
-            return Obstacle("never allows an eviction", reason, lasting=True)
+            return OperatorHold("never allows an eviction", reason, lasting=True)
         cause = f"waits until the cluster is {healthy}"
         if self._unhealthy and self._health == healthy:
-            return Obstacle(
+            return OperatorHold(
                 "allows no eviction",
                 (
                     f"it needs all pods of {self.resource}, "
@@ -288,7 +290,7 @@ class HealthReaction(Reaction):
         if self._unhealthy:
             inferred = f"{operator} allows no eviction, so it is probably not {healthy}"
             why = f"its health is {self._health}" if self._health else inferred
-            return Obstacle(
+            return OperatorHold(
                 cause,
                 f"all pods of {self.resource} are Ready, but {why}",
                 may_end=f"{operator} allows an eviction again once the cluster is {healthy}",
@@ -296,7 +298,7 @@ class HealthReaction(Reaction):
             )
         down = first_down(self.pods())
         waits = f"{operator} allows no eviction while a pod of {self.resource} is down"
-        return None if down is None else Obstacle(cause, waits, down)
+        return None if down is None else OperatorHold(cause, waits, down)
 
 
 class FreezeReaction(Reaction):
@@ -313,9 +315,9 @@ class FreezeReaction(Reaction):
         selector = budget.spec.selector
         return selector is not None and self.rules.freeze_label in selector.match_labels
 
-    def obstacle(self, blocked: LivePod) -> Obstacle | None:
+    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
         label = self.rules.freeze_label
-        return Obstacle(
+        return OperatorHold(
             "waits until a critical operation ends",
             f"the pod has the label {label}, as during a bootstrap or a major upgrade",
             may_end="the pod can leave once that label is removed",
@@ -418,10 +420,10 @@ class DomainReaction(Reaction):
             spec=PodDisruptionBudgetSpec(LabelSelector(dict([label])), max_unavailable=unavailable),
         )
 
-    def obstacle(self, blocked: LivePod) -> Obstacle | None:
+    def obstacle(self, blocked: LivePod) -> OperatorHold | None:
         operator, awaited = self.rules.operator, self._awaited()
         if self._healing:
-            return Obstacle(
+            return OperatorHold(
                 "waits until the data has healed",
                 f"{operator} still blocks this failure domain after an earlier disruption",
                 may_end=f"{operator} lifts the budget once the data has healed",
@@ -437,7 +439,7 @@ class DomainReaction(Reaction):
             and len({labels.get(label) for labels in self._daemons.values()}) > 1
         ]
         wider = f"if the failure domain of all pools is the {''.join(shared[:1])}, both pods may go"
-        return Obstacle(
+        return OperatorHold(
             "waits for a pod in another failure domain",
             f"{operator} lets only one {self._type} be down at a time",
             awaited,

@@ -19,10 +19,10 @@ from kschedx.engine.causes.device_findings import (
     ConstraintViolated,
     CounterShort,
     DeviceGroup,
+    DeviceObstacle,
     FeatureOff,
     InUse,
     NotSelected,
-    Obstacle,
     RequestFindings,
     Tainted,
     TakenByThisPod,
@@ -84,7 +84,7 @@ class _Findings:
 
         `place` is the index of the request's claim.
         """
-        groups: dict[tuple[str, str, Obstacle | None], list[str]] = {}
+        groups: dict[tuple[str, str, DeviceObstacle | None], list[str]] = {}
         for device in self.search.candidates:
             if self.search.reaches(device):
                 key = (*device.pool, self._obstacle(place, request, device))
@@ -103,7 +103,7 @@ class _Findings:
 
     def _obstacle(
         self, place: int, request: WantedRequest, device: PublishedDevice
-    ) -> Obstacle | None:
+    ) -> DeviceObstacle | None:
         features = self.holdings.features
         if device.counters and not features.partitions:
             return FeatureOff(PARTITIONS)
@@ -127,7 +127,7 @@ class _Findings:
 
     def _in_use(
         self, place: int, request: WantedRequest, device: PublishedDevice
-    ) -> Obstacle | None:
+    ) -> DeviceObstacle | None:
         if not self.holdings.busy(place, request, device):
             return None
         for claim, devices in zip(self.search.claims, self.holdings.chosen, strict=True):
@@ -137,13 +137,13 @@ class _Findings:
         holder = self.holdings.allocated.holders(device.id)[0]
         return InUse(f"{holder.namespace}/{holder.name}", users(holder))
 
-    def _unsupported(self, device: PublishedDevice) -> Obstacle | None:
+    def _unsupported(self, device: PublishedDevice) -> DeviceObstacle | None:
         if self.holdings.is_supported(device):
             return None
         on_node = bool(self.holdings.features.allocates_optional_operations)
         return FeatureOff(OPTIONAL_OPERATIONS, on_node)
 
-    def _capacity(self, request: WantedRequest, device: PublishedDevice) -> Obstacle | None:
+    def _capacity(self, request: WantedRequest, device: PublishedDevice) -> DeviceObstacle | None:
         needed = shares_of(request, device, self.holdings.features)
         if needed is None:
             amounts = request.capacity_on(device, self.holdings.features)
@@ -163,7 +163,7 @@ class _Findings:
                 )
         return None
 
-    def _counter(self, request: WantedRequest, device: PublishedDevice) -> Obstacle | None:
+    def _counter(self, request: WantedRequest, device: PublishedDevice) -> DeviceObstacle | None:
         if not self.holdings.needs_counters(request, device):
             return None
         left = self.holdings.counters_left(device.pool)
@@ -189,7 +189,7 @@ class _Findings:
 
     def _constraint(
         self, place: int, request: WantedRequest, device: PublishedDevice
-    ) -> Obstacle | None:
+    ) -> DeviceObstacle | None:
         for index, constraint in enumerate(self.holdings.constraints[place]):
             others = tuple(map(_format_attribute, constraint.chosen_values()))
             if constraint.add(request.names, device):

@@ -33,7 +33,7 @@ CASES: dict[str, Case] = {
     "a replica that takes its claim along": (*scaled_down("Delete"), lost("be deleted too")),
     "a volume that is retained": (
         *scaled_down("Delete", "Retain"),
-        lost("stay in a released volume"),
+        lost("stay in a released volume, which a new claim does not get"),
     ),
     "a claim that is retained": (*scaled_down("Retain"), []),
 }

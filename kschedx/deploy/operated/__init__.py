@@ -1,0 +1,1 @@
+"""What an operator makes of a changed custom resource: its sets of pods, as workloads."""

@@ -1,0 +1,60 @@
+"""The objects of a script that get their pods only when another controller acts on them.
+
+These are the next Job of a CronJob, the resources of operators, and what waits in a queue of Kueue
+or Volcano. They are assessed as manifests are, in the cluster as the script leaves it.
+"""
+
+from collections.abc import Collection, Mapping
+
+from kschedx.apiserver.write import Write
+from kschedx.base.record import replace
+from kschedx.cluster.references import ObjectName
+from kschedx.deploy.gitops.applying import Applying
+from kschedx.deploy.gitops.delivery import (
+    ManifestChange,
+    delete_objects,
+    plan_delivery,
+    without_pods_of,
+)
+from kschedx.deploy.simulated import SimulatedScript
+from kschedx.rows.row import Label, Row
+from kschedx.safety.assessed import Depth
+from kschedx.safety.manifests.concerns import manifest_concerns
+from kschedx.safety.manifests.located import origin_of
+from kschedx.scenarios.summary import Summary
+from kschedx.snapshot.admission.unread_fields import with_unknown_fields
+from kschedx.snapshot.files.manifest import Manifest
+from kschedx.snapshot.files.manifests import Manifests
+from kschedx.snapshot.kinds import BY_TYPE
+from kschedx.snapshot.snapshot import Snapshot, Source
+
+
+def with_deferred(found: Summary, script: SimulatedScript, depth: Depth) -> Summary:
+    """Return the summary with the risks, doubts and limits of those objects."""
+    plane, writes = script.scenario.control_plane, script.deferred
+    change = ManifestChange(_as_manifests(writes), prune=False, writes=writes)
+    cluster = _without(writes.values(), script.result.snapshot)
+    delivery = plan_delivery(change, cluster, plane.server)
+    applied = Applying.of(delivery, plane).simulate()
+    concerns = manifest_concerns(applied, depth, Summary())
+    failing = {origin_of(each).object for each in concerns if each.topic.stops_pods}
+    rows = tuple(Row(Label.NOTE, limit) for limit in delivery.limits(failing))
+    return replace(Summary.of_concerns((*found.concerns, *concerns)), rows=rows)
+
+
+def _as_manifests(writes: Mapping[ObjectName, Write]) -> Manifests:
+    objects, documents = [], {}
+    for name, write in writes.items():
+        item, value = write.item, write.after or {}
+        kind = BY_TYPE[type(item)]
+        objects.append(with_unknown_fields(item, value) if kind.custom else item)
+        manifest = Manifest.of(kind.api_version, kind.kind, value, Source(""), name.namespace)
+        documents[name.parts] = manifest
+    return Manifests(Snapshot().with_objects(objects), documents=documents)
+
+
+def _without(writes: Collection[Write], cluster: Snapshot) -> Snapshot:
+    """Return the cluster with the objects as they were before the script."""
+    created = [write.item for write in writes if write.old is None]
+    cluster = delete_objects(without_pods_of(created, cluster), created)
+    return cluster.with_objects(filter(None, (write.old for write in writes)))

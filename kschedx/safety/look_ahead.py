@@ -1,0 +1,39 @@
+"""What a rollout or a script leaves for the next rollout, the next drain and the traffic."""
+
+from kschedx.base.record import replace
+from kschedx.cluster.budgets import written_budgets
+from kschedx.cluster.references import ObjectName
+from kschedx.risks.assessment import Assessment
+from kschedx.risks.risk import Concern
+from kschedx.safety.assessed import Assessed, Depth
+from kschedx.safety.parts import rollouts_in
+from kschedx.safety.traffic import lost_traffic
+from kschedx.scenarios.rollout.report import Search
+from kschedx.scenarios.summary import Summary
+from kschedx.simulate.scenario import Simulated
+
+
+def look_ahead(assessed: Assessed) -> Summary:
+    """Return the risks in the workloads, budgets and Services that a change has written."""
+    run, restarts = assessed.worst, assessed.restarts
+    if restarts is None:
+        return Summary()
+    found: list[Concern] = [*lost_traffic(assessed.before, run.world)]
+    if run.world.subjects or any(written_budgets(assessed.before, run.world.snapshot)):
+        from kschedx.deploy.gitops.applying import Applied
+        from kschedx.safety.written import concerns_in_written, wrong_units
+
+        applied = Applied.after_run(run.result, run.scenario.control_plane, assessed.before)
+        unfinished = (owner for owner, each in rollouts_in(run).items() if not each.complete)
+        stuck = {ObjectName(*owner) for owner in (*unfinished, *restarts.failing)}
+        found += *concerns_in_written(applied, assessed.depth, stuck), *wrong_units(applied)
+    return Summary.of_concerns(found)
+
+
+def assess_one_order(run: Simulated, depth: Depth) -> Assessed:
+    """Assess the trial of an option: in one order of events, and without the causes of losses."""
+    depth = replace(depth, explains=0, known=Assessment(), as_it_stands=False)
+    search = Search(1, complete=False, bound=1)
+    return Assessed(
+        depth, [run], (), None, run.effects, search, is_one_of_many=False, find_further=look_ahead
+    )

@@ -1,0 +1,143 @@
+"""All risks and doubts of applied manifests, each with the written object that causes it."""
+
+from collections.abc import Iterator, Sequence
+from itertools import chain, islice
+
+from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
+from kschedx.cluster.ownership import pods_of
+from kschedx.deploy.gitops.applying import Applied
+from kschedx.deploy.gitops.targets import CHANGED, Target, template_pod
+from kschedx.fixes.fix import Fix
+from kschedx.risks.assessment import Assessment
+from kschedx.risks.origin import NEXT_ROLLOUT, RiskOrigin
+from kschedx.risks.risk import Concern, Doubt, Risk, RiskTopic
+from kschedx.rows.row import Label, Row
+from kschedx.safety.assessed import Depth
+from kschedx.safety.manifests.already_failing import already_failing
+from kschedx.safety.manifests.context import ManifestAnalysis
+from kschedx.safety.manifests.doubts import OF_INPUT, doubts_about_writes
+from kschedx.safety.manifests.hooks import hook_concerns
+from kschedx.safety.manifests.located import located, origin_of
+from kschedx.safety.manifests.node_loss import unreplaceable_pods
+from kschedx.safety.manifests.not_created import refused_replacements
+from kschedx.safety.manifests.pods import concerns_about_pods
+from kschedx.safety.manifests.refused_manifests import refused_manifests
+from kschedx.safety.manifests.replicas import dropped_replicas, unsimulated_risks
+from kschedx.safety.manifests.rollouts import OF_ROLLOUT
+from kschedx.safety.manifests.shared_volumes import shared_volumes
+from kschedx.safety.manifests.taken_room import taken_room
+from kschedx.safety.manifests.unchecked_input import unchecked_input
+from kschedx.safety.manifests.waves import wave_risks
+from kschedx.safety.traffic import lost_traffic
+from kschedx.safety.written import concerns_in_written
+from kschedx.scenarios.summary import Summary
+
+
+def manifest_concerns(applied: Applied, depth: Depth, own: Summary) -> list[Concern]:
+    """Return them with repetitions. `own` has those that the simulation shows by itself."""
+    analysis, delivery = ManifestAnalysis(applied, depth), applied.delivery
+    found = [
+        *refused_manifests(applied, with_fixes=depth.with_fixes),
+        *concerns_about_pods(analysis),
+        *(each for rollout in analysis.rollouts for each in rollout.concerns()),
+    ]
+    stuck = {origin_of(each).object for each in found if each.topic.stops_pods}
+    coming = [template_pod(target.item) for target in applied.targets if target.change == CHANGED]
+    found += (
+        *concerns_in_written(applied, depth, stuck, analysis.search),
+        *lost_traffic(applied.before, applied.world, coming),
+        *refused_replacements(applied),
+        *shared_volumes(applied),
+        *taken_room(analysis),
+        *(already_failing(analysis) if depth.as_it_stands else ()),
+        *(unreplaceable_pods(applied) if depth.node_loss else ()),
+        *(risk for t in applied.targets if not t.refused for risk in dropped_replicas(t)),
+        *doubts_about_writes(delivery),
+        *unchecked_input(analysis),
+        *hook_concerns(analysis),
+        *wave_risks(delivery),
+        *_located(own, analysis),
+    )
+    if any(change.stages for change in delivery.resources):
+        from kschedx.safety.manifests.runs import run_concerns
+
+        found += run_concerns(analysis)
+    return [_in_terms_of_manifest(each, applied) for each in _without_consequences(found)]
+
+
+def _located(own: Summary, analysis: ManifestAnalysis) -> Iterator[Concern]:
+    """Yield each for its workload, or else for the first object that the change writes."""
+    applied = analysis.applied
+    yield from (risk for risk in own.risks if risk.origin)
+    writes = applied.delivery.sync.writes
+    changed = (name for name, write in writes.items() if not write.is_unchanged)
+    first = next(chain((target.shown for target in applied.changed), changed, writes), None)
+    risks = (*(risk for risk in own.risks if not risk.origin), *unsimulated_risks(applied.delivery))
+    for risk in Assessment.of(risks).risks:
+        if name := risk.workload or first:
+            yield located(risk, name, _options(risk, applied) if analysis.depth.with_fixes else ())
+    yield from (located(doubt, first) for doubt in own.doubts if first)
+
+
+def _options(risk: Risk, applied: Applied) -> tuple[Fix, ...]:
+    from kschedx.safety.manifests.options import options_against  # slow, and rarely needed
+
+    return options_against(applied, [risk], (t.owner for t in applied.delivery.without_new_pods))
+
+
+def _without_consequences(concerns: Sequence[Concern]) -> Iterator[Concern]:
+    """Leave out the doubts about the rollouts of a workload for whose pods a fact is missing."""
+    doubted = [origin_of(each) for each in concerns if isinstance(each, Doubt)]
+    lacking = {origin.object for origin in doubted if origin.about == OF_INPUT}
+    for concern in concerns:
+        origin = origin_of(concern)
+        follows = origin.object in lacking and origin.about in (OF_ROLLOUT, NEXT_ROLLOUT)
+        if not (follows and isinstance(concern, Doubt)):
+            yield concern
+
+
+def _in_terms_of_manifest(concern: Concern, applied: Applied) -> Concern:
+    """Give the number of pods and the fields as the author of the manifests sees them."""
+    origin = origin_of(concern).with_rows()
+    if (target := applied.by_name.get(origin.object)) is None:
+        return concern.with_origin(origin)
+    origin = _with_tested_number(_from_now(origin, target, applied), concern.topic, target)
+    if isinstance(concern, Risk):
+        origin = _in_custom_resource(origin, applied)
+    return concern.with_origin(origin)
+
+
+def _from_now(origin: RiskOrigin, target: Target, applied: Applied) -> RiskOrigin:
+    """Count the Ready pods of today. Fixes are simulated once the change has got stuck."""
+    if not (origin.fixes and isinstance(target.before, Workload)):
+        return origin
+    now = sum(pod.ready for pod in pods_of(applied.before, target.before))
+    fixes = []
+    for fix in origin.fixes:
+        if (end_state := fix.outcome) is not None and end_state.ready_before > now:
+            end_state = replace(
+                end_state, ready_before=now, lowest_ready=min(end_state.lowest_ready, now)
+            )
+        fixes.append(replace(fix, outcome=end_state))
+    return replace(origin, fixes=tuple(fixes))
+
+
+def _with_tested_number(origin: RiskOrigin, topic: RiskTopic, target: Target) -> RiskOrigin:
+    """Say where the number of pods is from, if it is not the one in the manifest."""
+    is_in_dip = origin.about == NEXT_ROLLOUT and target.dip is not None
+    if not target.is_autoscaled or is_in_dip or not (topic.stops_pods or topic.is_conditional):
+        return origin
+    assert target.scaling is not None
+    return origin.with_rows(Row(Label.NOTE, target.scaling.tested_with("it")))
+
+
+def _in_custom_resource(origin: RiskOrigin, applied: Applied) -> RiskOrigin:
+    """Make a risk of an operator's pods point at the fields of its custom resource."""
+    for change in applied.delivery.resources:
+        if change.shown == origin.object and change.target is not None:
+            pods = applied.for_new_pods.pods(change.target)
+            waiting = [live.pod.name for live in pods if not live.node][:1]
+            refused = islice(applied.refused_pods(change.target, origin.refusal), 1)
+            return replace(origin, suspects=change.translate(origin.suspects, waiting or refused))
+    return origin
