@@ -196,7 +196,7 @@ def test_a_rollout_that_has_room_only_during_the_drop_is_at_risk(shop):
         (web(None) + hpa(9), ["unschedulable"]),
         (web(None, "1") + hpa(1, 3), ["risk"]),
         (web(9), ["unschedulable", "risk"]),
-        (web(9) + hpa(1, 7), []),
+        (web(9) + hpa(1, 7), ["risk"]),
         (workload("Deployment", "other", 0, "1") + hpa(9), ["unschedulable"]),
         (workload("Deployment", "other", 0, "1") + hpa(7), []),
     ],
