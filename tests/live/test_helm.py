@@ -118,7 +118,7 @@ def test_the_installed_release_is_the_base(said, command, text):
 @pytest.mark.parametrize(
     ("options", "text"),
     [
-        ("--set mode=slow", "conflicts with editor, which has set data.mode of ConfigMap"),
+        ("--set mode=slow", "data.mode belongs to editor"),
         ("--set mode=slow --force-conflicts", "OK: "),
         ("--set resources.request.cpu=1", "Refused: "),
         ("--force-replace", "cannot replace objects that it applies server-side"),
