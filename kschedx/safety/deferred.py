@@ -6,7 +6,8 @@ or Volcano. They are assessed as manifests are, in the cluster as the script lea
 
 from collections.abc import Collection, Mapping
 
-from kschedx.api.workloads.job import CronJob, Job
+from kschedx.api.workloads.job import Job
+from kschedx.api.workloads.workload import PodOwner
 from kschedx.apiserver.write import Write
 from kschedx.base.record import replace
 from kschedx.cluster.references import ObjectName
@@ -35,7 +36,7 @@ def with_deferred(found: Summary, script: SimulatedScript, depth: Depth) -> Summ
     plane, writes = script.scenario.control_plane, script.deferred
     change = ManifestChange(_as_manifests(writes), prune=False, writes=writes)
     cluster = _without(writes.values(), script.result.snapshot)
-    if all(isinstance(write.item, CronJob) for write in writes.values()):
+    if all(isinstance(w.item, PodOwner) and w.item.runs_on_schedule for w in writes.values()):
         # A Job that the script starts by hand ends before the next scheduled one.
         first = script.scenario.snapshot.all(Job)
         started = [job for key, job in cluster.all(Job).items() if job is not first.get(key)]
