@@ -38,8 +38,14 @@ inputs:
       The name of the artifact that holds the report as a page for a browser. If the name is taken, a number is added. If it is
       empty, no page is attached.
     default: kschedx-check
+  fail-on:
+    description: The values of --fail-on, such as unsafe or risk, separated by spaces or line breaks.
+    default: ""
+  accept:
+    description: The values of --accept, such as outage or removed=Deployment/shop/old, separated by spaces or line breaks.
+    default: ""
   args:
-    description: More options for kschedx check, such as --node-loss --fail-on risk.
+    description: More options for kschedx check, such as --node-loss.
     default: ""
 runs:
   using: composite
@@ -76,6 +82,10 @@ runs:
           done
         }
         read -r -d "" -a options <<< "$ARGS" || true
+        read -r -d "" -a values <<< "$FAIL_ON" || true
+        for value in "${values[@]}"; do options+=("--fail-on=$value"); done
+        read -r -d "" -a values <<< "$ACCEPT" || true
+        for value in "${values[@]}"; do options+=("--accept=$value"); done
         if [ "$NO_CLUSTER" = true ]; then options+=(--no-cluster); fi
         if [ -n "$NODES" ]; then options+=("--nodes=$NODES"); fi
         if [ -n "$SNAPSHOT" ]; then
@@ -102,7 +112,9 @@ runs:
         check -o github
       shell: bash
       env:
+        ACCEPT: ${{ inputs.accept }}
         ARGS: ${{ inputs.args }}
+        FAIL_ON: ${{ inputs.fail-on }}
         MANIFESTS: ${{ inputs.manifests }}
         BASE: ${{ inputs.base }}
         BASE_REF: ${{ inputs.base-ref }}

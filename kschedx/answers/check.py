@@ -31,6 +31,7 @@ from kschedx.deploy.operated.pod_sets import resources_in
 from kschedx.reports.check import CheckReport
 from kschedx.risks.risk import RiskTopic, Verdict
 from kschedx.safety.assessed import Depth
+from kschedx.safety.assumptions import assumptions_of
 from kschedx.safety.manifests.additions import assumed_additions
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, Source
@@ -111,9 +112,8 @@ def check(  # noqa: PLR0913
         outcome=min(
             map(outcome_of, new), key=list(CheckOutcome).index, default=CheckOutcome.PASSES
         ),
-        fail_on=settings.fail_on.level,
-        fail_on_harm=settings.fail_on.harm,
-        fail_on_risk=settings.fail_on.risk,
+        strictness=settings.fail_on,
+        assumptions=assumptions_of(delivery.sync.writes.values(), (), snapshot),
         accepted=accepted_count,
         in_base=len(settings.apply_to(in_base)),
         known=tuple(finding.message for finding in settings.apply_to(in_base)),

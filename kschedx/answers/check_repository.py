@@ -144,6 +144,7 @@ def _merged(reports: Sequence[CheckReport], clusters: Sequence[Cluster]) -> Chec
         outcome=min((report.outcome for report in reports), key=list(CheckOutcome).index),
         accepted=sum(report.accepted for report in reports),
         in_base=sum(report.in_base for report in reports),
+        assumptions=once(lambda report: report.assumptions),
         known=once(lambda report: report.known),
         not_checked=once(lambda report: report.not_checked),
         deleted=once(lambda report: report.deleted),

@@ -153,7 +153,7 @@ def _outcome_and_objects(end: CommandEnd) -> tuple[ChangeOutcome, list[ObjectNam
         outcome = ChangeOutcome.REFUSED
     elif end.is_stuck:
         outcome = ChangeOutcome.STUCK
-    elif request.unknown:
+    elif request.is_undecided:
         outcome = ChangeOutcome.NOT_CHECKED
     elif command.without_effect or (command.may_change and not end.changes):
         outcome = ChangeOutcome.NO_EFFECT

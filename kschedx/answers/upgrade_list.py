@@ -30,7 +30,8 @@ from kschedx.fixes.edits.added_nodes import AddNode
 from kschedx.fixes.new_nodes import new_nodes_by_size
 from kschedx.reports.simulation import is_warning
 from kschedx.reports.upgrade import RolloutList, RolloutReport, RolloutSummary
-from kschedx.rows.row import in_label_order
+from kschedx.risks.assessment import Assessment
+from kschedx.rows.row import Label, in_label_order
 from kschedx.scenarios.rollout.assumptions import NEVER_READY
 from kschedx.scenarios.rollout.capacity_proof import CapacityProof
 from kschedx.scenarios.rollout.change import (
@@ -210,18 +211,22 @@ def simulate_together(
     for item, report in zip(items, reports, strict=True):
         summary = _summary(item, report, cluster, setup)
         change = ", ".join(report.change) or "nothing to roll out"
-        own = (row for row in report.rows if is_warning(row) and row not in common)
+        warnings = (row for row in report.rows if is_warning(row) and row not in common)
+        own = (row for row in warnings if row.label is not Label.ASSUMES)
         if report.outcome is RolloutOutcome.COMPLETES:  # the verdict has the harm of the others
             risks = (risk for risk in report.assessment.risks if risk.workload == report.workload)
             summary = replace(summary, cause=next((risk.message for risk in risks), ""))
         rollouts.append(replace(summary, reason=summary.reason or change, rows=tuple(own)))
+    whole = Assessment.across([report.assessment for report in reports])
     shared = set.intersection(*(set(report.assumptions) for report in reports))
     return RolloutList(
         scheduler=setup.scheduler.name,
         version_assumed=setup.version_assumed,
         rollouts=tuple(sorted(rollouts, key=lambda each: list(RolloutOutcome).index(each.outcome))),
         together=True,
-        rows=in_label_order(common),
+        rows=in_label_order(
+            (*common, *(row for row in whole.rows() if row.label is Label.ASSUMES))
+        ),
         assumptions=tuple(text for text in reports[0].assumptions if text in shared),
     )
 

@@ -119,7 +119,7 @@ def simulate_manifests(
 
 def _with_doubts(report: RolloutReport, doubts: Sequence[Doubt]) -> RolloutReport:
     known = report.assessment
-    assessment = Assessment.of(known.risks, (*known.doubts, *doubts))
+    assessment = Assessment.across([known, Assessment.of((), doubts)])
     more = (row for row in assessment.rows() if doubts and row.label is Label.UNSURE)
     return replace(report, assessment=assessment, rows=in_label_order((*report.rows, *more)))
 
@@ -222,6 +222,7 @@ def _simulate_delivery(
         options,
         also=tuple(also.values()),
         before=delivery.before,
+        writes=tuple(delivery.sync.writes.values()),
         known=Assessment.of(
             (
                 *unsimulated_risks(delivery),

@@ -4,7 +4,9 @@ from collections.abc import Mapping
 from typing import Any, Self
 
 from kschedx.api.meta import Object
-from kschedx.api.served_kinds import is_namespaced, served_kinds
+from kschedx.api.release import NEWEST
+from kschedx.api.schema import Schema, schema_of
+from kschedx.api.served_kinds import best_version, is_namespaced, served_kinds
 from kschedx.base.record import Record, replace
 from kschedx.cluster.references import ObjectName
 from kschedx.snapshot.kinds import BY_TYPE, Kind, kind_of
@@ -59,6 +61,21 @@ class Named(Record):
     @property
     def address(self) -> ObjectName:
         return ObjectName(self.kind.name, self.namespace if self.kind.namespaced else "", self.name)
+
+    @property
+    def group(self) -> str:
+        kind = self.kind
+        if isinstance(kind, Kind):
+            return kind.groups[0]
+        return kind.name.partition(".")[2] if kind.is_custom else kind.group
+
+    @property
+    def schema(self) -> Schema:
+        """The schema of the version that kubectl prefers."""
+        kind = self.kind
+        if isinstance(kind, Kind):
+            return schema_of(kind.api_version, kind.kind)
+        return schema_of(best_version(kind.name, NEWEST), kind.name)
 
     @property
     def type(self) -> type[Object] | None:

@@ -1,6 +1,7 @@
 """Revisions: the pod templates that each workload has had, in the cluster and since."""
 
 import copy
+from collections.abc import Callable
 
 from kschedx.api.json_patch import as_document
 from kschedx.api.schema import Value
@@ -58,11 +59,23 @@ class Revisions:
         whole = value_at(self._first.original(revision), place)
         return known | {"spec": whole["spec"]} if value_at(whole, "spec") else dict(known)
 
-    def add(self, old: Workload, new: Workload, before: Value | None, after: Value) -> Workload:
-        """Return `new`, whose template equals an earlier one only if it does so in all fields."""
-        was, template = (value_at(each, "spec.template") or {} for each in (before, after))
+    def add(
+        self,
+        old: Workload,
+        new: Workload,
+        documents: tuple[Value | None, Value],
+        complete: Callable[[Workload], Workload],
+    ) -> Workload:
+        """Return `new`, whose template equals an earlier one only if it does so in all fields.
+
+        `documents` are those of both workloads, and `complete` adds to a changed template.
+        """
+        was, template = (value_at(each, "spec.template") or {} for each in documents)
         versions = self._versions.setdefault(ObjectName.of(new), (_Version(was, old),))
-        if not (new.templates != old.templates and changed_fields(was, template)):
+        if new.templates == old.templates:
+            return new
+        new = complete(new)
+        if not changed_fields(was, template):  # only its last manifest has shown the change
             return new
         if same := [each for each in versions if not changed_fields(each.template, template)]:
             new = new.with_templates_of(same[0].item)

@@ -2,10 +2,11 @@
 
 import copy
 from collections.abc import Collection, Mapping
-from functools import cache
+from functools import cache, partial
 from typing import Any, Final, Self
 
 from kschedx.api.core import Namespace, Service
+from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
 from kschedx.api.pod import Pod
@@ -13,7 +14,7 @@ from kschedx.api.release import Release
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass
 from kschedx.api.schema import Value
 from kschedx.api.validation import Fault, InvalidField
-from kschedx.api.workloads.workload import INVALID_POD, Rollable, Workload
+from kschedx.api.workloads.workload import CHANGED_FIELDS, INVALID_POD, Rollable, Workload
 from kschedx.apiserver.api_versions import not_served
 from kschedx.apiserver.apply import Apply, Method
 from kschedx.apiserver.differences import WRITABLE
@@ -22,6 +23,7 @@ from kschedx.apiserver.documents import (
     as_stored,
     as_typed,
     containers_in,
+    pod_spec_in,
     with_last_applied,
 )
 from kschedx.apiserver.errors import RefusedError
@@ -38,10 +40,12 @@ from kschedx.base.record import replace
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import KUBECTL
 from kschedx.snapshot.admission.field_owners import FieldOwners
+from kschedx.snapshot.admission.start_settings import START, StartSettings
+from kschedx.snapshot.admission.unread_fields import added_to_saved, with_start_in_template
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.convert import WrongTypeError
 from kschedx.snapshot.kinds import APPLIED, WORKLOADS
-from kschedx.snapshot.snapshot import Snapshot, key_of
+from kschedx.snapshot.snapshot import Snapshot, decode_annotation, key_of
 
 _PROTECTED_NAMESPACES: Final = ("default", "kube-public", "kube-system")
 
@@ -84,6 +88,8 @@ class Server:
             document["spec"] = {}
         for container in containers_in(document):
             container.setdefault("resources", {})  # a server always writes it
+        if (settings := decode_annotation(item, START, StartSettings)) and not self.is_whole(item):
+            _add_saved(pod_spec_in(document) or {}, as_document(settings))
         return document
 
     def require_namespace(self, named: Named) -> None:
@@ -275,8 +281,16 @@ class Server:
 
     def _stored(self, write: Write, proposal: Proposal) -> Write:
         old, new = proposal.old, write.new
+        with_start = partial(
+            with_start_in_template, cluster=self.first, is_draft=proposal.may_fill_in
+        )
         if isinstance(old, APPLIED) and isinstance(new, Workload):
-            new = self.revisions.add(old, new, proposal.before, proposal.after)
+            is_hidden = not proposal.is_whole and new.templates == old.templates
+            if is_hidden and (fields := added_to_saved(old, new, self.first)):
+                new = new.with_template_annotation(CHANGED_FIELDS, fields)
+            new = self.revisions.add(old, new, (proposal.before, proposal.after), with_start)
+        elif isinstance(new, Workload) and old is None:
+            new = with_start(new)
         of_pods = (each for each in write.problems if each.fault is Fault.OF_PODS and each.path)
         if isinstance(new, Workload) and (invalid := next(of_pods, None)):
             new = new.with_template_annotation(INVALID_POD, invalid.message)
@@ -320,6 +334,17 @@ def _comparable(manifest: Value, old: Object | None, known: Known, last: Value |
         return manifest
     spec = as_saved(as_stated(manifest, type(old)), manifest.get("spec") or {}, old)
     return manifest | {"spec": spec}
+
+
+def _add_saved(spec: Value, saved: Value) -> None:
+    """Add the fields that a snapshot has only in an annotation, so that an edit can meet them."""
+    for name, part in saved.items():
+        if name in ("containers", "initContainers"):
+            by_name = {each.get("name"): each for each in part}
+            for container in spec.get(name) or ():
+                _add_saved(container, by_name.get(container.get("name"), {}))
+        elif isinstance(spec.setdefault(name, part), dict):
+            spec[name] = part | spec[name]
 
 
 def _with_wrong_type(write: Write, error: WrongTypeError) -> Write:

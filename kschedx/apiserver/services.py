@@ -8,7 +8,10 @@ from collections.abc import Collection, Iterator
 from typing import Final
 
 from kschedx.api.core import HEADLESS, Service, ServiceSpec
-from kschedx.api.validation import InvalidField, Remedy
+from kschedx.api.policy import ResourceQuota
+from kschedx.api.quantity import whole
+from kschedx.api.schema import Value
+from kschedx.api.validation import Fault, InvalidField, Remedy
 from kschedx.apiserver.proposal import Proposal
 from kschedx.apiserver.spec_changes import MAYBE_DROPPED, SpecChange
 from kschedx.base.record import replace
@@ -106,3 +109,43 @@ def taken_node_ports(
     if wanted and key_of(service) not in stored and any(lacks_ports):
         why = "may be taken, which only a newer snapshot shows"
         yield InvalidField("spec.ports.nodePort", why, is_certain=False)
+
+
+def over_service_quota(
+    new: Service, document: Value, cluster: Snapshot, leaving: Collection[ObjectName]
+) -> Iterator[InvalidField]:
+    """Yield the quotas on load balancers and node ports that a Service would exceed.
+
+    Upstream: pkg/quota/v1/evaluator/core/services.go Usage (v1.35.4).
+    """
+    stored = cluster.in_namespace(Service, new.namespace).values()
+    others = [e for e in stored if e.name != new.name and ObjectName.of(e) not in leaving]
+    old = cluster.get(Service, key_of(new))
+    allocates = value_at(document, "spec.allocateLoadBalancerNodePorts") is not False
+    for quota in cluster.in_namespace(ResourceQuota, new.namespace).values():
+        for name, need in _quota_usage(new, allocates=allocates).items():
+            if name in quota.spec.hard and need > (
+                _quota_usage(old, allocates=allocates)[name] if old else 0
+            ):
+                limit = quota.spec.hard[name]
+                if need + sum(_quota_usage(each)[name] for each in others) > whole(limit):
+                    why = f"ResourceQuota {quota.name} allows only {limit} {name}"
+                    yield InvalidField("", why, fault=Fault.VALUE)
+
+
+def _quota_usage(service: Service, *, allocates: bool = False) -> dict[str, int]:
+    """A stored load balancer shows its node ports. A new one gets them if it `allocates`."""
+    spec, is_balanced = service.spec, service.spec.type == "LoadBalancer"
+    has_all = spec.type == "NodePort" or (is_balanced and allocates)
+    ports = len(spec.ports if has_all else spec.node_ports)
+    return {"services.loadbalancers": int(is_balanced), "services.nodeports": ports}
+
+
+def needs_dual_stack(proposal: Proposal, cluster: Snapshot) -> Iterator[InvalidField]:
+    """Yield a possible refusal, unless a Service shows that the cluster has both IP families."""
+    field, stored = "spec.ipFamilyPolicy", cluster.all(Service).values()
+    was, now = (value_at(each, field) for each in (proposal.before, proposal.after))
+    is_headless = value_at(proposal.after, "spec.clusterIP") == "None"
+    is_new = now == "RequireDualStack" != was and not (is_headless or cluster.assumed_nodes)
+    if is_new and not any(each.spec.ip_families[1:] for each in stored):
+        yield InvalidField(field, "needs a cluster with IPv4 and IPv6", is_certain=False)

@@ -26,7 +26,12 @@ from kschedx.apiserver.immutable_fields import refused_changes
 from kschedx.apiserver.immutable_workloads import immutable_in_pod, immutable_in_workload
 from kschedx.apiserver.proposal import Proposal
 from kschedx.apiserver.rules import Problem
-from kschedx.apiserver.services import refused_in_service, taken_node_ports
+from kschedx.apiserver.services import (
+    needs_dual_stack,
+    over_service_quota,
+    refused_in_service,
+    taken_node_ports,
+)
 from kschedx.apiserver.write import schema_in
 from kschedx.base.lazy_regex import lazy_compile
 from kschedx.base.record import replace
@@ -37,6 +42,8 @@ from kschedx.snapshot.snapshot import Snapshot
 
 _VALIDATES_SETS: Final = 34
 """The first release that validates the templates of a StatefulSet."""
+_LONGEST_SET_NAME: Final = 52
+"""The label controller-revision-hash has the name and a hash, in at most 63 characters."""
 _PLACEHOLDER: Final = lazy_compile(
     r"\$[{(A-Z]|[{#]\{|__[A-Z0-9_]{1,99}__|<(path:[^>]{1,999}|[\w. -]{1,99})>|ENC\[|ref\+\w{1,20}://"
 )
@@ -65,8 +72,16 @@ def problems_of(
         found += _of_kind(proposal, new, release, is_refused=bool(found))
     if isinstance(new, Service):
         found += taken_node_ports(new, cluster, leaving)
+        found += over_service_quota(new, proposal.after, cluster, leaving)
+        found += needs_dual_stack(proposal, cluster)
     if new is not None and proposal.before is None:
         found += _of_admission(new, cluster)
+    is_new_set = isinstance(new, Workload) and new.has_ordinals and proposal.before is None
+    if new and is_new_set and len(new.name) > _LONGEST_SET_NAME and not is_placeholder(new.name):
+        why = f"has more than {_LONGEST_SET_NAME} characters, too many for the labels of its pods"
+        found.append(
+            InvalidField("metadata.name", why, path=("metadata", "name"), fault=Fault.OF_PODS)
+        )
     said = {each.field for each in found}
     for problem in _of_fields(proposal, release):
         if said.isdisjoint(dotted(problem.steps[:n]) for n in range(2, len(problem.steps) + 1)):

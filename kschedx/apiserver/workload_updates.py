@@ -5,7 +5,7 @@ variable starts a rollout. A file from `kschedx snapshot` lacks such fields. Cha
 then found by comparing the manifest with the previously applied one.
 """
 
-from typing import Any, cast
+from typing import Any, Final, cast
 
 from kschedx.api.json_patch import as_document
 from kschedx.api.meta import Object
@@ -17,10 +17,16 @@ from kschedx.api.workloads.workload import CHANGED_FIELDS, Workload
 from kschedx.base.record import Record, field, replace
 from kschedx.base.words import join_names
 from kschedx.snapshot.admission.defaults import apply_defaults
+from kschedx.snapshot.admission.start_settings import START
 from kschedx.snapshot.admission.stored_template import changed_fields, normalize_spec
 from kschedx.snapshot.allow_list import apply_allow_list, apply_older_allow_list
 from kschedx.snapshot.files.convert import convert
 from kschedx.snapshot.snapshot import Snapshot
+
+_SAVED_LATER: Final = frozenset(
+    {"activeDeadlineSeconds", "backoffLimitPerIndex", "podFailurePolicy"}
+)
+"""The fields of a Job that were added to snapshots together with `START`, or earlier."""
 
 
 class Update(Record):
@@ -73,7 +79,8 @@ def update_of_saved(
         seen, seen_inner = _changes(
             before, *saved(*(convert({"spec": s}, kind) for s in manifests))
         )
-        seen -= {"podFailurePolicy"} - specs[0][0].keys()  # `as_saved` has left it out
+        if START not in before.metadata.annotations:
+            seen -= _SAVED_LATER  # `as_saved` has left them out
         fields, inner = fields | (all_fields - seen), inner | (all_inner - seen_inner)
     return _update(before, after.spec, (fields, inner), tuple(specs), stated)
 
@@ -93,9 +100,8 @@ def _update(
 def as_saved(manifest: Object, stated: Value, stored: Object) -> Value:
     """Return a manifest's spec with only the fields that a saved snapshot can be compared with."""
     spec: Value = _with_empty_fields(_saved_spec(manifest), stated)
-    # Older snapshots lack this immutable field, so its absence proves no change.
-    if "podFailurePolicy" in spec and "podFailurePolicy" not in _saved_spec(stored):
-        del spec["podFailurePolicy"]
+    if START not in stored.metadata.annotations:  # older snapshots lack these, or parts of them
+        return {name: part for name, part in spec.items() if name not in _SAVED_LATER}
     return spec
 
 

@@ -5,12 +5,13 @@ from collections.abc import Callable
 from kschedx.api.meta import Object
 from kschedx.api.schema import Schema, Value, schema_of
 from kschedx.api.validation import Fault, InvalidField
-from kschedx.api.workloads.workload import Workload
+from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.apiserver.differences import FieldChange
 from kschedx.apiserver.named import Named
 from kschedx.base.record import Record, replace
 from kschedx.cluster.references import ObjectName
 from kschedx.snapshot.allow_list import apply_allow_list
+from kschedx.snapshot.kinds import APPLIED
 
 
 class Write(Record):
@@ -58,6 +59,10 @@ class Write(Record):
         return self.compare()
 
     @property
+    def is_deletion(self) -> bool:
+        return self.new is None and self.after is None and self.compare is tuple
+
+    @property
     def refusals(self) -> list[InvalidField]:
         return [
             each for each in self.problems if each.is_certain and each.fault is not Fault.OF_PODS
@@ -71,6 +76,17 @@ class Write(Record):
     def is_unchanged(self) -> bool:
         """Whether the object is known to stay as it is."""
         return self.is_compared and not self.changes and self.old == self.new
+
+    @property
+    def may_be_unchanged(self) -> bool:
+        """Whether nothing that was compared differs."""
+        return self.is_unchanged or not (self.is_compared or self.changes_spec)
+
+    @property
+    def may_hide_rollout(self) -> bool:
+        """Whether the input lacks fields of a workload, such as env, that the write may change."""
+        is_rolled = isinstance(self.old, Rollable) and isinstance(self.old, APPLIED) and self.new
+        return bool(is_rolled) and not (self.is_compared or self.starts_rollout)
 
     @property
     def starts_rollout(self) -> bool:

@@ -171,3 +171,9 @@ def begin_sentence(clause: str) -> str:
     """Like `as_sentence`, but for a clause that may begin with a name, which keeps its case."""
     is_prose = clause.partition(" ")[0] in _FIRST_WORDS
     return as_sentence(clause) if is_prose else f"{clause}."
+
+
+def spellings(kind: str) -> tuple[str, ...]:
+    """Return the singular and the possible plurals of a kind, in lower case."""
+    name = kind.lower()
+    return name, f"{name}s", f"{name}es", f"{name[:-1]}ies"

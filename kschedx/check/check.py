@@ -148,7 +148,9 @@ def compare_with_base(
     last = ManifestChange(change.base, server_side=change.server_side)
     base = plan_delivery(last, delivery.before, delivery.sync.release)
     blocking = {finding.object for finding in findings if finding.topic is RiskTopic.BLOCKS_DRAIN}
-    of_base, with_base = find(base, with_fixes=False, suspected=blocking)
+    of_base, with_base = find(
+        base, with_fixes=False, suspected=blocking, tests_possible_rollouts=False
+    )
     of_base = [finding for finding in of_base if not finding.about_input]
     old_errors = {(f.key, f.label, f.amount) for f in of_base if is_error(f)}
     # A snapshot may be older than the base. Any other refusal recurs with each change.

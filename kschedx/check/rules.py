@@ -56,8 +56,9 @@ RULES: Final = (
         RiskTopic.CANNOT_START,
         Severity.ERROR,
         "A container that cannot start",
-        "a memory limit with the wrong unit, such as `512m`, "
-        "or a broken provisioner or network plugin",
+        "a pod that [a kubelet refuses](reference/verdicts.md#pods-that-cannot-start), such as one "
+        "with the memory limit `512m`, or a broken provisioner or network plugin. An invalid image "
+        "name and a missing ConfigMap, Secret or key are warnings",
         of_several="would have containers that cannot start",
     ),
     Rule(
@@ -258,7 +259,8 @@ def finding_of(concern: Concern, *others: Concern) -> Finding:
 
 def is_error(finding: Finding) -> bool:
     """Return whether the finding's rule is an error by default."""
-    return RULE[finding.rule].severity is Severity.ERROR
+    is_filled_in_later = finding.topic is RiskTopic.UNFILLED_VALUE
+    return RULE[finding.rule].severity is Severity.ERROR and not is_filled_in_later
 
 
 def outcome_of(finding: Finding) -> CheckOutcome:
@@ -267,6 +269,6 @@ def outcome_of(finding: Finding) -> CheckOutcome:
         return CheckOutcome.NOT_CHECKED
     if finding.about == NEXT_ROLLOUT:
         return CheckOutcome.PASSES
-    if finding.topic.is_conditional:
+    if finding.topic.is_conditional or finding.topic is RiskTopic.UNFILLED_VALUE:
         return CheckOutcome.AT_RISK
     return CheckOutcome.FAILS if is_error(finding) else CheckOutcome.PASSES

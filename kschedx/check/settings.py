@@ -7,13 +7,14 @@ from typing import Any, Final, Self
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, field, replace
 from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.check.accept import Acceptance
 from kschedx.check.fail_on import VALUES, Strictness
 from kschedx.check.findings import Finding, Severity
 from kschedx.check.rules import RULE
 from kschedx.snapshot.files.exclusions import Exclusions
 
 FILE: Final = ".kschedx.yaml"
-_FIELDS: Final = ("severity", "disable", "failOn", "baseline", "nodeLoss", "exclude")
+_FIELDS: Final = ("severity", "disable", "failOn", "accept", "baseline", "nodeLoss", "exclude")
 _HINT: Final = f"{FILE} holds check: with {', '.join(_FIELDS)}"
 
 
@@ -34,6 +35,11 @@ class CheckSettings(Record):
             raise UsageError("empty-file-name", "a path of --exclude is empty")
         return replace(self, exclusions=self.exclusions.with_patterns(patterns))
 
+    def accepting(self, values: Sequence[str]) -> Self:
+        """Return the settings with the values of --accept added. Raises UsageError."""
+        more = (Acceptance.parse(each, "--accept") for each in values)
+        return replace(self, fail_on=self.fail_on.accepting(more))
+
     def apply_to(self, findings: Iterable[Finding]) -> list[Finding]:
         return [
             replace(f, severity=self.severities.get(f.rule, f.at_most or RULE[f.rule].severity))
@@ -53,11 +59,12 @@ class CheckSettings(Record):
         """Return the settings overridden by these options. Raises UsageError for a bad value."""
         given = dict(_parse_severity(text) for text in severities)
         off = {_rule(name, "--disable", UsageError) for name in disabled}
+        strictness = Strictness.of(fail_on).accepting(self.fail_on.accepted)
         return replace(
             self,
             severities={**self.severities, **given},
             disabled=(self.disabled - given.keys()) | off,
-            fail_on=Strictness.of(fail_on) if fail_on else self.fail_on,
+            fail_on=strictness if fail_on else self.fail_on,
             baseline=self.baseline if baseline is None else baseline,
             node_loss=self.node_loss or node_loss,
         )
@@ -85,7 +92,12 @@ def settings_from(value: Any, name: str) -> CheckSettings:
     if not isinstance(rules := check.get("disable", []), list):
         raise _wrong(name, "check.disable is not a list of rules")
     disabled = frozenset(_rule(str(rule), name) for rule in rules)
-    fail_on = _fail_on(check.get("failOn", []), name)
+    if not isinstance(codes := check.get("accept", []), list):
+        raise _wrong(name, "check.accept is not a list of codes")
+    accepted = (
+        Acceptance.parse(str(each), f"{name}: check.accept", KschedxError) for each in codes
+    )
+    fail_on = _fail_on(check.get("failOn", []), name).accepting(accepted)
     if not isinstance(baseline := check.get("baseline"), str | None):
         raise _wrong(name, "check.baseline is not a path")
     if not isinstance(node_loss := check.get("nodeLoss", False), bool):

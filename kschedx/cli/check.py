@@ -20,6 +20,7 @@ from kschedx.cli.completion import complete_file
 from kschedx.cli.habits import check_hint, no_manifests
 from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import (
+    ACCEPT_HELP,
     PRUNE_HELP,
     AutoscalerOptions,
     Details,
@@ -33,6 +34,7 @@ from kschedx.cli.options import (
     with_groups,
 )
 from kschedx.cli.reading import refuse_stdin_twice
+from kschedx.cli.simulation_output import write_remarks
 from kschedx.cli.writing import write_report
 
 if TYPE_CHECKING:
@@ -67,6 +69,7 @@ class FailOnOption(enum.StrEnum):
 
     ERROR = "error"
     HARM = "harm"
+    UNSAFE = "unsafe"
     RISK = "risk"
     WARNING = "warning"
     NOT_CHECKED = "not-checked"
@@ -139,9 +142,13 @@ def check(
             metavar=f"<{'|'.join(FailOnOption)}>",
             help="Exit with code 1 if a finding has at least this severity. not-checked is the "
             "lowest: pods that could not be checked fail too. harm: also if another workload "
-            "loses Ready pods for good. risk: for any verdict but OK. Repeatable. Default: error.",
+            "loses Ready pods for good. unsafe: also for the verdicts Stuck and Unsafe. risk: for "
+            "any verdict but OK. Repeatable. Default: error.",
             show_default=False,
         ),
+    ] = None,
+    accept: Annotated[
+        list[str] | None, _finding_option("--accept", metavar="CODE", help=ACCEPT_HELP)
     ] = None,
     node_loss: Annotated[
         bool,
@@ -265,7 +272,7 @@ def check(
         baseline,
         node_loss=node_loss,
     )
-    settings = settings.excluding(exclude or ())
+    settings = settings.excluding(exclude or ()).accepting(accept or ())
     options = options_for_other_input(paths, _OF_THIS_INPUT)
     run = CheckRun(
         paths,
@@ -313,6 +320,7 @@ def check(
         sys.stderr.writelines(f"note: {printable(note)}\n" for note in patch.notes)
         sys.stdout.flush()
         sys.stdout.buffer.write(patch.text.encode())
+    write_remarks(report.remarks)
     return EXIT_FINDING if report.failed else 0
 
 

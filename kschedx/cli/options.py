@@ -47,6 +47,7 @@ class SimulationFailsOn(enum.StrEnum):
 
     ERROR = "error"
     HARM = "harm"
+    UNSAFE = "unsafe"
     RISK = "risk"
     NOT_CHECKED = "not-checked"
     NEVER = "never"
@@ -73,10 +74,18 @@ FailOnOutcome = Annotated[
         "--fail-on",
         metavar=f"<{'|'.join(SimulationFailsOn)}>",
         help="Exit with code 1 if it gets stuck (error), also if that is not known (not-checked), "
-        "also if another workload loses Ready pods for good (harm), for any verdict but OK "
-        "(risk), or never. Repeatable. Default: error.",
+        "also if another workload loses Ready pods for good (harm), also for the verdict Unsafe "
+        "(unsafe), for any verdict but OK (risk), or never. Repeatable. Default: error.",
         show_default=False,
     ),
+]
+ACCEPT_HELP = (
+    "Let --fail-on pass a doubt or a Caution with this code, such as outage. With "
+    "CODE=KIND/NAMESPACE/NAME, a risk of any level for that object. Repeatable."
+)
+Accept = Annotated[
+    list[str] | None,
+    output_option("--accept", metavar="CODE", help=ACCEPT_HELP, show_default=False),
 ]
 PRUNE_HELP = (
     "Whether objects that the manifests no longer have are deleted. Default: yes for Helm with "

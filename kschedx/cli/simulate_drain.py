@@ -10,6 +10,7 @@ import typer
 from kschedx.base.errors import UsageError
 from kschedx.cli.completion import complete_node
 from kschedx.cli.options import (
+    Accept,
     AutoscalerOptions,
     Details,
     Display,
@@ -28,6 +29,7 @@ from kschedx.cli.simulation_output import (
     SimulationOutput,
     StartSeconds,
     StopSeconds,
+    strictness_of,
     timing_of,
 )
 
@@ -123,6 +125,7 @@ def simulate_drain(
     namespace: UnusedNamespace = None,
     output: PageOutput = PageFormat.TEXT,
     fail_on: FailOnOutcome = None,
+    accept: Accept = None,
     details: Details = False,
     display: Display,
 ) -> int:
@@ -138,7 +141,7 @@ def simulate_drain(
       kschedx simulate-drain --each --ignore-daemonsets
     """
     require_nodes_named(nodes, selector, "simulate-drain", each=each, fix=fix)
-    writing = SimulationOutput(output, details, fix, fail_on or (), display)
+    writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
     writing.validate(no_fixes=no_fixes)
     seconds = parse_duration(timeout) or 0
     timing = timing_of(stop_seconds, start_seconds)

@@ -6,6 +6,7 @@ import typer
 
 from kschedx.cli.completion import complete_node
 from kschedx.cli.options import (
+    Accept,
     AutoscalerOptions,
     Details,
     Display,
@@ -24,6 +25,7 @@ from kschedx.cli.simulation_output import (
     SimulationOutput,
     StartSeconds,
     StopSeconds,
+    strictness_of,
     timing_of,
 )
 
@@ -71,6 +73,7 @@ def simulate_failure(
     namespace: UnusedNamespace = None,
     output: PageOutput = PageFormat.TEXT,
     fail_on: FailOnOutcome = None,
+    accept: Accept = None,
     details: Details = False,
     display: Display,
 ) -> int:
@@ -87,7 +90,7 @@ def simulate_failure(
     """
     is_list = each is not None or (not nodes and selector is None)
     require_nodes_named(nodes, selector, "simulate-failure", each=is_list, fix=fix)
-    writing = SimulationOutput(output, details, fix, fail_on or (), display)
+    writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
     writing.validate(no_fixes=no_fixes)
     timing = timing_of(stop_seconds, start_seconds)
     snapshot, setup = read(sources, display, autoscaler, namespace=namespace)

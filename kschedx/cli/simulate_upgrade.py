@@ -13,6 +13,7 @@ from kschedx.cli.completion import complete_workload
 from kschedx.cli.kubectl_options import hidden_option
 from kschedx.cli.options import (
     PRUNE_HELP,
+    Accept,
     AllNamespaces,
     AutoscalerOptions,
     Details,
@@ -27,7 +28,13 @@ from kschedx.cli.options import (
 )
 from kschedx.cli.reading import max_bytes, read, reading_bar, refuse_stdin_twice
 from kschedx.cli.simulate_drain import run_drain
-from kschedx.cli.simulation_output import SimulationOutput, StartSeconds, StopSeconds, timing_of
+from kschedx.cli.simulation_output import (
+    SimulationOutput,
+    StartSeconds,
+    StopSeconds,
+    strictness_of,
+    timing_of,
+)
 
 if TYPE_CHECKING:
     from kschedx.answers.maximum import RequestedMaximum
@@ -204,6 +211,7 @@ def simulate_upgrade(
     all_namespaces: AllNamespaces = False,
     output: PageOutput = PageFormat.TEXT,
     fail_on: FailOnOutcome = None,
+    accept: Accept = None,
     details: Details = False,
     display: Display,
 ) -> int:
@@ -225,7 +233,7 @@ def simulate_upgrade(
     """
     no_fixes, no_new_pods = no_fixes or no_remedies, no_new_pods or no_arrivals
     timing = timing_of(stop_seconds, start_seconds)
-    writing = SimulationOutput(output, details, fix, fail_on or (), display)
+    writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
     writing.validate(no_fixes=no_fixes)
     if to is None and (base or prune is not None):
         raise _contradiction("--base, --prune and --no-prune need --to")

@@ -1,18 +1,20 @@
 """Shared options and report printing for the commands that simulate a change."""
 
-from collections.abc import Sequence
+import sys
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 import typer
 
-from kschedx.base.errors import UsageError
+from kschedx.base.errors import EXIT_FINDING, UsageError
 from kschedx.cli.answer_writer import AnswerWriter
 from kschedx.cli.live_cluster import add_cluster_options
-from kschedx.cli.options import Display, PageFormat, SimulationFailsOn, Sources
+from kschedx.cli.options import Display, PageFormat, Sources
 from kschedx.cli.reading import parse_seconds
 from kschedx.cli.writing import write_fix
 
 if TYPE_CHECKING:
+    from kschedx.check.fail_on import Strictness
     from kschedx.cluster.clock import Timing
     from kschedx.reports.drain import DrainReport
     from kschedx.reports.upgrade import RolloutList, RolloutReport
@@ -55,6 +57,21 @@ def timing_of(stop_seconds: float | None, start_seconds: float) -> "Timing":
     )
 
 
+def strictness_of(fail_on: Sequence[str] | None, accept: Sequence[str] | None) -> "Strictness":
+    """Return what --fail-on and --accept set. Raises UsageError."""
+    from kschedx.check.accept import Acceptance
+    from kschedx.check.fail_on import Strictness
+
+    accepted = (Acceptance.parse(each, "--accept") for each in accept or ())
+    return Strictness.of(fail_on or ()).accepting(accepted)
+
+
+def write_remarks(lines: Iterable[str]) -> None:
+    """Write lines about the exit code to standard error, after the report."""
+    sys.stdout.flush()
+    sys.stderr.writelines(f"{line}\n" for line in lines)
+
+
 class SimulationOutput(NamedTuple):
     """How the report of a simulation is written."""
 
@@ -62,7 +79,7 @@ class SimulationOutput(NamedTuple):
     details: bool
     fix: int | None
     """The value of --fix: the number of one fix to print instead of the report, or None."""
-    fail_on: Sequence[SimulationFailsOn]
+    strictness: "Strictness"
     display: Display
 
     @property
@@ -89,15 +106,15 @@ class SimulationOutput(NamedTuple):
         writer: AnswerWriter,
     ) -> int:
         """Write the report or one of its fixes, and return the exit code. Raises KschedxError."""
-        from kschedx.check.fail_on import Strictness
         from kschedx.reports.upgrade import RolloutList
 
         report = add_cluster_options(report, sources)
         if self.fix is None:
             writer.write(report, _text_renderer(report))
-            return Strictness.of(self.fail_on).exit_code(
-                report.outcome, report.assessment, harms=bool(report.harmed)
-            )
+            found = report.assessment
+            code = self.strictness.exit_code(report.outcome, found, harms=bool(report.harmed))
+            write_remarks(self.strictness.remarks(found, found if code == EXIT_FINDING else None))
+            return code
         if isinstance(report, RolloutList):
             raise UsageError(
                 "which-workload",

@@ -12,6 +12,7 @@ from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.command_line import ARGUMENTS
 from kschedx.cli.completion import complete_namespace, complete_tried
 from kschedx.cli.options import (
+    Accept,
     AutoscalerOptions,
     Details,
     Display,
@@ -30,6 +31,7 @@ from kschedx.cli.simulation_output import (
     SimulationOutput,
     StartSeconds,
     StopSeconds,
+    strictness_of,
     timing_of,
 )
 
@@ -78,6 +80,7 @@ def try_commands(
     ] = None,
     output: PageOutput = PageFormat.TEXT,
     fail_on: FailOnOutcome = None,
+    accept: Accept = None,
     details: Details = False,
     display: Display,
 ) -> int:
@@ -96,7 +99,7 @@ def try_commands(
       kschedx try -f cluster.json kubectl delete node worker-3
       kschedx try --fail-on risk --env NODE=worker-3 - < runbook.sh
     """
-    writing = SimulationOutput(output, details, fix, fail_on or (), display)
+    writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
     writing.validate(no_fixes=no_fixes)
     timing = timing_of(stop_seconds, start_seconds)
     programs = ScriptPrograms(sources, may_download=download)

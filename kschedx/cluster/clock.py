@@ -72,6 +72,13 @@ class Timing(Record):
     still_seconds: Seconds | None = None
     """Seconds without a change after which the simulation ends; None to run all events."""
 
+    @property
+    def less_favourable(self) -> "Timing":
+        """Pods take twice as long to start, and stop at once unless the user has said otherwise."""
+        return replace(
+            self, start_seconds=2 * self.start_seconds, stop_seconds=self.stop_seconds or 0
+        )
+
     def stop(self, pod: Pod) -> Seconds:
         if self.stop_seconds is not None:
             return self.stop_seconds

@@ -12,7 +12,7 @@ from typing import Final, Self
 
 from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
-from kschedx.api.pod import Pod, PodTemplate
+from kschedx.api.pod import Pod, PodSpec, PodTemplate
 from kschedx.api.policy import (
     LimitRange,
     LimitRangeItem,
@@ -23,7 +23,7 @@ from kschedx.api.quantity import (
     from_thousandths,
     milli,
 )
-from kschedx.api.scheduling import SYSTEM_PRIORITIES
+from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
 from kschedx.api.workloads.replicaset import ReplicaSet
 from kschedx.api.workloads.workload import INVALID_POD
 from kschedx.base.published import Hidden
@@ -45,6 +45,7 @@ from kschedx.cluster.ownership import template_of
 from kschedx.cluster.round_amounts import round_amounts
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.pod_security import SecurityLevel, SecurityRule, Traits, traits_of
+from kschedx.snapshot.admission.start_settings import START
 from kschedx.snapshot.snapshot import Snapshot
 
 _EXPECTED: Final = ("ordered-ready", "paused", "suspended")
@@ -138,6 +139,8 @@ def refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[Creatio
     if invalid := pod.metadata.annotations.get(INVALID_POD):
         yield CreationRefusal("pod-invalid", invalid, about="invalid")
     yield from _missing_objects(pod, source, admission.snapshot)
+    yield from _other_priority(pod, admission)
+    yield from _other_runtime(pod, template_of(source).spec, admission.snapshot)
     yield from _pod_security(pod, admission, source)
     limit_ranges = admission.limit_ranges.get(pod.namespace, ())
     for refusal in invalid_resources(pod):
@@ -156,6 +159,39 @@ def namespace_deletion(snapshot: Snapshot, name: str) -> Iterator[CreationRefusa
         yield CreationRefusal(
             "namespace-terminating", f"namespace {name} is being deleted", name=name
         )
+
+
+def _other_priority(pod: Pod, admission: Admission) -> Iterator[CreationRefusal]:
+    """Yield a reason if a written template states what only its PriorityClass may set."""
+    if START not in pod.metadata.annotations or not admission.snapshot.read(PriorityClass):
+        return
+    spec, name = pod.spec, pod.spec.priority_class_name
+    if name and not admission.snapshot.get(PriorityClass, name):
+        return
+    of_class = admission.snapshot.get(PriorityClass, name) or PriorityClass()
+    stated = {"priority": spec.priority, "preemptionPolicy": spec.preemption_policy}
+    wanted = of_class.value, of_class.preemption_policy or "PreemptLowerPriority"
+    for (field, value), its in zip(stated.items(), wanted, strict=True):
+        if value not in (None, "", its):
+            holder = f"PriorityClass {name}" if name else "a pod without a PriorityClass"
+            message = f"its {field} is {value}, and {holder} has {its}"
+            yield CreationRefusal("pod-invalid", message, about=field)
+
+
+def _other_runtime(pod: Pod, stated: PodSpec, snapshot: Snapshot) -> Iterator[CreationRefusal]:
+    """Yield a reason if a template contradicts its RuntimeClass."""
+    name = pod.spec.runtime_class_name
+    if pod.spec.overhead and not name and START in pod.metadata.annotations:
+        yield CreationRefusal(
+            "pod-invalid", "only a RuntimeClass may set overhead", about="overhead"
+        )
+    runtime = snapshot.get(RuntimeClass, name) if name else None
+    for key, value in (
+        runtime.scheduling.node_selector.items() if runtime and runtime.scheduling else ()
+    ):
+        if stated.node_selector.get(key, value) != value:
+            message = f"its nodeSelector contradicts {key}={value} of RuntimeClass {name}"
+            yield CreationRefusal("pod-invalid", message, about="nodeSelector")
 
 
 def _missing_objects(pod: Pod, source: Object, snapshot: Snapshot) -> Iterator[CreationRefusal]:

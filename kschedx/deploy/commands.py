@@ -14,16 +14,18 @@ from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, replace
 from kschedx.cluster.clock import Seconds
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.accounting import WriteAccount, deletion_doubts, unread_edit
 from kschedx.deploy.contents import contents_after_patch
 from kschedx.deploy.errors import UndecidedError
+from kschedx.deploy.kind_roles import KindRole, role_of
 from kschedx.deploy.kubectl.edits import Edit
 from kschedx.deploy.mistakes import dropped_requests
 from kschedx.deploy.request import DeletedOwner, Request, accepted
 from kschedx.deploy.script_server import ScriptServer
 from kschedx.deploy.selection import Selection
-from kschedx.deploy.treatment import Treatment, treatment_of
+from kschedx.risks.risk import Doubt, DoubtCode
 from kschedx.scenarios.drain.kubectl import DrainOptions
-from kschedx.snapshot.kinds import Kind
+from kschedx.snapshot.kinds import WORKLOADS, Kind
 from kschedx.snapshot.snapshot import Contents
 
 
@@ -72,44 +74,41 @@ class Command(Record, kw_only=True):
             except RefusedError as error:
                 request.refusals.append(error)
             except UndecidedError as error:
-                request.unknown.append(str(error))
+                request.doubts.append(error.doubt)
         if self.selection.named and request == Request():
             self._if_none_matches(server, request)
         return request
 
     def _send_any(self, named: Named, server: ScriptServer, request: Request) -> None:
-        kind, treatment = named.kind, self._treatment(named, server)
-        if treatment is Treatment.SIMULATED and isinstance(kind, Kind):
+        kind, role = named.kind, self._role(named, server)
+        if role is KindRole.SIMULATED and isinstance(kind, Kind):
             self._send(named, kind, server, request)
             return
-        self._send_unread(named, treatment, server, request)
+        self._send_unread(named, role, server, request)
         if self.may_change:
             server.known.forget(self._placed(named, server).address)
 
-    def _treatment(self, named: Named, server: ScriptServer) -> Treatment:
+    def _role(self, named: Named, server: ScriptServer) -> KindRole:
         """Return what the simulation makes of an object. Raises UndecidedError."""
-        kind, treatment = named.kind, treatment_of(named.kind, named.name)
+        kind, role = named.kind, role_of(named.kind, named.name)
         if self.may_change:
             server.written.add((kind.name, named.name))
         if isinstance(kind, OtherKind):
-            return treatment
+            return role
         if kind.type is ServiceAccount and not server.has_read(ServiceAccount):
-            return Treatment.REFERRED_TO
+            return KindRole.REFERRED_TO
         if kind.type is Service and server.has_read(Service):  # the scheduler spreads by them
-            return Treatment.SIMULATED
-        if treatment is Treatment.DEFERRED:
-            treatment = Treatment.SIMULATED if self.defers else Treatment.MAY_CHANGE_PODS
-        if treatment is Treatment.SIMULATED and kind.name in server.snapshot.unread:
-            raise UndecidedError(f"no {kind.plural} were read")
-        return treatment
+            return KindRole.SIMULATED
+        if role is KindRole.DEFERRED:
+            role = KindRole.SIMULATED if self.defers else KindRole.MAY_CHANGE_PODS
+        if role is KindRole.SIMULATED and kind.name in server.snapshot.unread:
+            raise UndecidedError(f"no {kind.plural} were read", DoubtCode.NOT_READ)
+        return role
 
     def _send_unread(
-        self, named: Named, treatment: Treatment, server: ScriptServer, request: Request
+        self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         """Handle an object that the simulation does not hold. Raises UndecidedError."""
-        if treatment is Treatment.MAY_CHANGE_PODS:
-            raise UndecidedError(f"what the {named.kind.name} does to pods is not simulated")
-        request.not_simulated.append(named.kind.name)
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         """Refuse it. kubectl is silent for some verbs, but a wrong selector must not pass."""
@@ -191,7 +190,7 @@ class UnreadLine(Command, kw_only=True):
     error: KschedxError
 
     def send(self, server: ScriptServer) -> Request:
-        return Request(unknown=[self.error.message])
+        return Request(doubts=[Doubt(self.error.message)])
 
 
 class Get(Command, kw_only=True):
@@ -238,6 +237,8 @@ class EditObjects(ChangingCommand, kw_only=True):
 
     edit: Edit
     patch: object = None
+    keys: Sequence[str] = ()
+    """The labels or annotations that it writes."""
 
     @property
     def defers(self) -> bool:
@@ -245,7 +246,7 @@ class EditObjects(ChangingCommand, kw_only=True):
 
     def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
         if kind.custom and not server.snapshot.read(kind.type):
-            raise UndecidedError(f"no {kind.plural} were read")
+            raise UndecidedError(f"no {kind.plural} were read", DoubtCode.NOT_READ)
         for item in self._find(named, kind, server):
             request.found.append(item)
             try:
@@ -254,16 +255,19 @@ class EditObjects(ChangingCommand, kw_only=True):
                 if write.changes_spec and self.verb != "rollout restart":
                     server.edited.add(ObjectName.of(item))
                 request.writes.append(write)
+                request.doubts.extend(WriteAccount(write, server.first).doubts())
                 if self.patch is not None:
                     request.risks.extend(dropped_requests(write))
             except RefusedError as error:
                 request.refusals.append(error)
 
     def _send_unread(
-        self, named: Named, treatment: Treatment, server: ScriptServer, request: Request
+        self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
-        super()._send_unread(named, treatment, server, request)
-        if treatment is Treatment.REFERRED_TO and self.patch is not None:
+        write = accepted(unread_edit(self._placed(named, server), self.verb, self.patch, self.keys))
+        request.other_writes.append(write)
+        request.doubts.extend(WriteAccount(write, server.first).doubts())
+        if role is KindRole.REFERRED_TO and self.patch is not None:
             address = self._address(named, server)
             before = server.snapshot.contents_of(*address) or Contents()
             if not before.exists:
@@ -290,6 +294,8 @@ class DeleteObjects(ChangingCommand, kw_only=True):
     """Whether a workload stays until its pods are gone."""
     orphans: bool = False
     ignores_missing: bool = False
+    follows_apply: bool = False
+    """Whether it prunes what an apply has left out."""
     timeout: Seconds = 0
 
     def _send(self, named: Named, kind: Kind, server: ScriptServer, request: Request) -> None:
@@ -307,37 +313,47 @@ class DeleteObjects(ChangingCommand, kw_only=True):
                 request.refusals.append(error)
 
     def _send_unread(
-        self, named: Named, treatment: Treatment, server: ScriptServer, request: Request
+        self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         kind, selection = named.kind, self.selection
         address = self._address(named, server)
         is_selected = selection.labels is not EVERYTHING or selection.fields or selection.everywhere
-        if is_selected and treatment is not Treatment.NOTED:
-            raise UndecidedError(f"no {kind.name} was read, so it is not known which it deletes")
-        if treatment is Treatment.REFERRED_TO:
+        if is_selected and role is not KindRole.OTHER:
+            raise UndecidedError(
+                f"no {kind.name} was read, so it is not known which it deletes", DoubtCode.NOT_READ
+            )
+        if role is KindRole.REFERRED_TO:
             earlier = (key for key in server.snapshot.rewritten if key[:2] == address[:2])
             gone = [address] if named.name else [address, *earlier]
             request.rewritten.update(dict.fromkeys(gone, Contents(exists=False)))
-        elif treatment is Treatment.DEFINES_KIND:
+        elif role is KindRole.DEFINES_KIND:
             request.deleted_owners.append(DeletedOwner(named.name))
             which = named.name or "custom resources"
-            request.unknown.append(f"it deletes all {which}, whose finalizers are not simulated")
-        elif treatment is Treatment.GIVES_ACCESS:
-            name = f"{kind.name} {named.name}".rstrip()
-            request.doubts.append(f"what depends on the deleted {name} is not simulated")
-        else:
+            request.doubt(f"it deletes all {which}, whose finalizers are not simulated")
+        elif not (role in (KindRole.ROUTES, KindRole.GIVES_RIGHTS) and self._removes_app):
             full_name = (
                 kind.name if isinstance(kind, OtherKind) else f"{kind.kind}.{kind.groups[0]}"
             )
             if not self.orphans:
                 request.deleted_owners.append(DeletedOwner(full_name, *address[1:]))
-            super()._send_unread(named, treatment, server, request)
+            placed = self._placed(named, server)
+            known = server.known.of_unread(placed.address)
+            document = known.document if known else dict(named.manifest or {})
+            write = Write(None, None, placed, document or None)
+            request.doubts.extend(deletion_doubts(write, server.first))
+
+    @property
+    def _removes_app(self) -> bool:
+        """Whether it deletes workloads too, with which their routes and rights are meant to go."""
+        return not self.follows_apply and any(
+            each.type in WORKLOADS for each in self.selection.named
+        )
 
     def _if_none_matches(self, server: ScriptServer, request: Request) -> None:
         request.notes.append(f"{self._no_match(server)}, so nothing is deleted")
         for kind in (each.kind for each in self.selection.named):
             if isinstance(kind, Kind) and not server.snapshot.read(kind.type):
-                request.unknown.append(f"no {kind.plural} were read")
+                request.doubt(f"no {kind.plural} were read", DoubtCode.NOT_READ)
 
 
 class DrainNodes(ChangingCommand, kw_only=True):
@@ -375,7 +391,7 @@ class WaitFor(Command, kw_only=True):
                 )
 
     def _send_unread(
-        self, named: Named, treatment: Treatment, server: ScriptServer, request: Request
+        self, named: Named, role: KindRole, server: ScriptServer, request: Request
     ) -> None:
         raise UndecidedError(f"a wait for a {named.kind.name} is not simulated")
 

@@ -1,6 +1,7 @@
 """Why a script cannot be read, is refused by the cluster, or cannot be decided."""
 
 from kschedx.base.errors import KschedxError, UsageError
+from kschedx.risks.risk import Doubt, DoubtCode
 
 
 class UnreadableError(UsageError):
@@ -20,6 +21,10 @@ class NoObjectError(UnreadableError):
 
 class UndecidedError(Exception):
     """Raised for a change whose result is not known. The message is a clause on why."""
+
+    def __init__(self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED) -> None:
+        super().__init__(message)
+        self.doubt = Doubt(message, code=code)
 
 
 def in_line(error: KschedxError, line: int) -> KschedxError:

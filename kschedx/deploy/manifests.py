@@ -3,6 +3,8 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
+from kschedx.api.policy import ResourceQuota
+from kschedx.api.quantity import whole
 from kschedx.api.schema import Value
 from kschedx.apiserver.apply import Method
 from kschedx.apiserver.errors import RefusedError
@@ -10,15 +12,19 @@ from kschedx.apiserver.named import Named, OtherKind
 from kschedx.apiserver.write import Write
 from kschedx.base.record import field
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.accounting import WriteAccount, made_secrets, may_make_objects
 from kschedx.deploy.commands import ChangingCommand, Command
 from kschedx.deploy.contents import contents_after
+from kschedx.deploy.kind_roles import KindRole, role_of
 from kschedx.deploy.request import Request, accepted
 from kschedx.deploy.script_server import ScriptServer
-from kschedx.deploy.treatment import Treatment, changes_only_marks, treatment_of
 from kschedx.ecosystem.deploy_tools import KUBECTL
 from kschedx.fixes.commands import kubectl
+from kschedx.risks.risk import DoubtCode
+from kschedx.snapshot.admission.requirements import CONFIG_KINDS
 from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.kinds import APPLIED, Kind
+from kschedx.snapshot.kinds import Kind
+from kschedx.snapshot.snapshot import Contents, Snapshot
 
 IS_PARTIAL: Final = "kschedx.io/partial"
 """The annotation of a generated manifest that has only its name, and the keys of its data."""
@@ -53,13 +59,17 @@ class WriteManifests(ChangingCommand, kw_only=True):
             write = Write(None, None, named)
         else:
             write = accepted(self._write(named, server))
-        treatment = self._treatment(named, server)
-        request.unknown.extend(self._possible_refusals(write, server))
-        if treatment is Treatment.SIMULATED:
-            self._simulate(write, request)
+        role = self._role(named, server)
+        for message in self._possible_refusals(write, server):
+            request.doubt(message, DoubtCode.MAY_BE_REFUSED)
+        request.doubts.extend(WriteAccount(write, server.first).doubts())
+        if may_make_objects(write):
+            request.may_gain_objects.add(write.name.namespace)
+        if role is KindRole.SIMULATED:
+            request.writes.append(write)
         else:
             request.other_writes.append(write)
-            self._note(write, treatment, server, request)
+            self._note(write, role, server, request)
 
     def _write(self, named: Named, server: ScriptServer) -> Write:
         kind = named.kind
@@ -69,29 +79,17 @@ class WriteManifests(ChangingCommand, kw_only=True):
         if server.stored(named) is None and not (isinstance(kind, OtherKind) and kind.is_custom):
             server.require_namespace(named)
         # The simulation has not followed an earlier deletion of an object that it does not hold.
-        if (
-            self.mode == "create"
-            and treatment_of(kind, named.name) is not Treatment.MAY_CHANGE_PODS
-        ):
+        if self.mode == "create" and role_of(kind, named.name) is not KindRole.MAY_CHANGE_PODS:
             return server.create(named, self.method)
         last = self.last.get(named.address)
         return server.apply(named, self.method, dict(last.manifest or {}) if last else None)
 
-    def _simulate(self, write: Write, request: Request) -> None:
-        request.writes.append(write)
-        if isinstance(write.old, APPLIED) and not (write.is_compared or write.starts_rollout):
-            unread = f"the input lacks fields of {write.name} such as env"
-            request.doubts.append(f"{unread}, whose change would start a rollout")
-
-    def _note(
-        self, write: Write, treatment: Treatment, server: ScriptServer, request: Request
-    ) -> None:
-        """Handle an object that the simulation does not hold. Raises UndecidedError."""
+    def _note(self, write: Write, role: KindRole, server: ScriptServer, request: Request) -> None:
+        """Follow what an object that the simulation does not hold gives to pods."""
         assert write.named is not None
-        if changes_only_marks(write):
-            return
-        self._send_unread(write.named, treatment, server, request)
-        if treatment is Treatment.REFERRED_TO:
+        for name in made_secrets(write):
+            request.rewritten[name.parts] = Contents(is_assumed=True)
+        if role is KindRole.REFERRED_TO:
             address = self._address(write.named, server)
             before, replaces = server.snapshot.contents_of(*address), self.mode != "apply"
             request.rewritten[address] = contents_after(write, before, replaces=replaces)
@@ -104,6 +102,20 @@ class WriteManifests(ChangingCommand, kw_only=True):
         for port in sorted(_node_ports(write.after) - _node_ports(write.before)):
             if port not in _NODE_PORTS:  # an option of the API server, which nobody can read
                 yield f"the nodePort {port} of {write.name} is outside the usual range"
+        is_new = self.mode == "create" or not server.is_known_to_exist(*write.name.parts)
+        if write.name.kind in CONFIG_KINDS and is_new:
+            yield from _full_quotas(write.name, server.snapshot)
+
+
+def _full_quotas(name: ObjectName, cluster: Snapshot) -> Iterator[str]:
+    """Yield the quotas that may refuse an object whose kind is not read, and so not counted."""
+    plural = f"{name.kind.lower()}s"
+    written = sum(key[:2] == name.parts[:2] for key in cluster.rewritten)
+    for quota in cluster.in_namespace(ResourceQuota, name.namespace).values():
+        for key in filter(quota.spec.hard.__contains__, (plural, f"count/{plural}")):
+            used, limit = quota.status.used.get(key), quota.spec.hard[key]
+            if used is None or whole(used) + written >= whole(limit):
+                yield f"ResourceQuota {quota.name} may refuse {name}: it allows {limit} {plural}"
 
 
 def _node_ports(service: Value | None) -> set[int]:
@@ -122,4 +134,9 @@ class Diff(Command, kw_only=True):
         request = self.apply.send(server.copy()) if self.apply else Request()
         writes = *request.writes, *request.other_writes
         is_same = writes and not request.refusals and all(write.is_unchanged for write in writes)
+        seems_same = not request.refusals and all(w.may_be_unchanged for w in writes)
+        if self.apply and writes and seems_same and not is_same:
+            return Request(
+                interruption="it exits with 1 if there are differences", may_interrupt=True
+            )
         return Request(interruption="" if is_same else "it exits with 1 if there are differences")

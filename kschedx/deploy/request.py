@@ -6,9 +6,9 @@ from kschedx.apiserver.errors import RefusedError
 from kschedx.apiserver.write import Write
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import Record, field
-from kschedx.deploy.selection import spellings
+from kschedx.base.words import spellings
 from kschedx.fixes.commands import kschedx
-from kschedx.risks.risk import Risk
+from kschedx.risks.risk import Doubt, DoubtCode, Risk
 from kschedx.snapshot.snapshot import Contents
 
 
@@ -47,15 +47,22 @@ class Request(Record):
     """kubectl goes on with the other objects after a refusal, and then fails."""
     interruption: str = ""
     """Why a command that only reads fails or never ends. That matters only to later commands."""
+    may_interrupt: bool = False
+    """Whether it is not known that it does."""
     never_ends: bool = False
-    not_simulated: list[str] = field(default_factory=list)
-    """The kinds that it writes, and whose effect on traffic or applications is not simulated."""
-    unknown: list[str] = field(default_factory=list)
-    """Clauses on what is not simulated, and may change how the script ends."""
-    doubts: list[str] = field(default_factory=list)
-    """Clauses on what else could hide a risk."""
+    may_gain_objects: set[str] = field(default_factory=set)
+    """Its part of `Snapshot.may_gain_objects`."""
+    doubts: list[Doubt] = field(default_factory=list)
     risks: list[Risk] = field(default_factory=list)
     notes: list[str] = field(default_factory=list)
+
+    def doubt(self, message: str, code: DoubtCode = DoubtCode.NOT_SIMULATED) -> None:
+        """Note something that is not simulated, and that may change how the script ends."""
+        self.doubts.append(Doubt(message, code=code))
+
+    @property
+    def is_undecided(self) -> bool:
+        return any(each.is_about_outcome for each in self.doubts)
 
     @property
     def changes(self) -> list[Write]:

@@ -6,10 +6,9 @@ from kschedx.api.core import Namespace
 from kschedx.api.meta import Object
 from kschedx.api.release import Release
 from kschedx.apiserver.server import Server
-from kschedx.cluster.ownership import pods_of
 from kschedx.cluster.references import ObjectName
-from kschedx.snapshot.admission.requirements import requirements_of
-from kschedx.snapshot.kinds import APPLIED
+from kschedx.cluster.required_objects import required_by_ready_pods
+from kschedx.snapshot.admission.requirements import Requirement
 from kschedx.snapshot.snapshot import Snapshot
 
 
@@ -50,10 +49,4 @@ class ScriptServer(Server):
             return True
         if kind == "ConfigMap" and f"{namespace}/{name}" in first.other_config_maps:
             return True
-        for item in (w for each in APPLIED for w in first.in_namespace(each, namespace).values()):
-            needed = (each for each in requirements_of(item, first) or () if not each.is_for_images)
-            if any((each.kind, each.name) == (kind, name) for each in needed):
-                pods = pods_of(first, item)
-                if pods and all(pod.ready for pod in pods):
-                    return True
-        return False
+        return Requirement(kind, name) in required_by_ready_pods(first, namespace)

@@ -15,6 +15,7 @@ from kschedx.apiserver.errors import RefusedError
 from kschedx.apiserver.named import Named, OtherKind, kind_in
 from kschedx.base.record import Record
 from kschedx.base.similar import closest_names, did_you_mean
+from kschedx.base.words import spellings
 from kschedx.deploy.errors import NoObjectError, UnreadableError
 from kschedx.deploy.kubectl.flags import Call, shown
 from kschedx.snapshot.custom_resources import value_at
@@ -123,12 +124,6 @@ def _built_in_kinds() -> dict[str, str]:
     for _, kind in served_kinds():
         words |= dict.fromkeys(spellings(kind), kind)
     return words
-
-
-def spellings(kind: str) -> tuple[str, ...]:
-    """Return the singular and the possible plurals of a kind, in lower case."""
-    name = kind.lower()
-    return name, f"{name}s", f"{name}es", f"{name[:-1]}ies"
 
 
 def kind_named(word: str) -> Kind | OtherKind:

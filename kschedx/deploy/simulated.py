@@ -73,6 +73,10 @@ class ScriptRun(Scenario):
 
         return self.with_step(amend=amend_any)
 
+    def with_other_times(self) -> Self:
+        timing = self.conditions.timing.less_favourable
+        return replace(self, conditions=replace(self.conditions, timing=timing))
+
     def followed_by(self, items: Sequence[Object]) -> Self:
         """Return the script with one more command, which stores these objects."""
         last = StoreObjects(line=self.step.script.commands[-1].line, verb="apply", items=items)
@@ -129,6 +133,19 @@ class SimulatedScript(Record, dict=True):
         return self._end.ends
 
     @property
+    def writes(self) -> list[Write]:
+        """All writes, also to objects that the simulation does not hold."""
+        requests = (end.request for end in self.ends)
+        return [write for each in requests for write in (*each.writes, *each.other_writes)]
+
+    @property
+    def may_roll_out(self) -> list[Object]:
+        """The workloads that get no new pods, unless a field changes that the input lacks."""
+        rolled = {write.name for write in self.writes if write.starts_rollout}
+        hiding = {w.name: w.item for w in self.writes if w.may_hide_rollout}
+        return [item for name, item in hiding.items() if name not in rolled]
+
+    @property
     def deferred(self) -> Mapping[ObjectName, Write]:
         return self._end.deferred
 
@@ -164,7 +181,7 @@ class SimulatedScript(Record, dict=True):
     @property
     def has_unknown_help(self) -> bool:
         """Whether a command that is not simulated may let a stuck one complete."""
-        return any(end.request.unknown and end.awaited is None for end in self.ends)
+        return any(end.request.is_undecided and end.awaited is None for end in self.ends)
 
     def until(self, is_last: Callable[[CommandEnd], bool]) -> SimulatedScript:
         """Return the same simulation without the commands after the first that `is_last`."""

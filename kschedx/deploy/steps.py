@@ -4,7 +4,7 @@ Between two commands, controllers and scheduler react, but no pod starts or stop
 that wait let time pass.
 """
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
 from kschedx.api.core import Namespace
@@ -30,10 +30,10 @@ from kschedx.deploy.commands import (
     UnreadLine,
     WaitFor,
 )
+from kschedx.deploy.kind_roles import is_deferred
 from kschedx.deploy.kubectl.reader import Script
 from kschedx.deploy.request import Request
 from kschedx.deploy.script_server import ScriptServer
-from kschedx.deploy.treatment import is_deferred
 from kschedx.deploy.waits import awaited_state
 from kschedx.deploy.writes import Writer
 from kschedx.risks.risk import Risk, RiskCode
@@ -43,7 +43,6 @@ from kschedx.simulate.change import RemoveNode, Settle, Step, Wait
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.run import snapshot_of
 from kschedx.simulate.simulation import Simulation
-from kschedx.snapshot.admission.requirements import requirements_of
 from kschedx.snapshot.custom_resources import value_at
 
 _AS_KARPENTER: Final = DrainOptions(ignore_daemonsets=True, delete_emptydir_data=True, force=True)
@@ -176,7 +175,7 @@ class RunScript(Step):
         world = simulation.world
         nodes = tuple(dict.fromkeys(names))
         if new := [name for name in nodes if name not in world.initial.cluster.nodes]:
-            end.request.unknown.append(f"the drain of the new node {new[0]} is not simulated")
+            end.request.doubt(f"the drain of the new node {new[0]} is not simulated")
             return end
         plan = Maintenance(self.plane, world.initial.snapshot, nodes, options, timing=world.timing)
         plan = self.amend_drain(plan) if self.amend_drain else plan
@@ -195,7 +194,7 @@ class RunScript(Step):
         world, start, request = simulation.world, simulation.world.now, end.request
         for item in items:
             if (holds := awaited_state(item, condition, simulation, self.plane)) is None:
-                request.unknown.append(f"a wait for {ObjectName.of(item)} is not simulated")
+                request.doubt(f"a wait for {ObjectName.of(item)} is not simulated")
                 continue
             if timeout == 0 and not holds(world):
                 request.refusals.append(
@@ -249,9 +248,6 @@ class _SimulatingRunner(Runner):
         return self._server
 
     def finish(self) -> ScriptEnd:
-        self._server.snapshot = self._world.snapshot
-        for end in self._ends:
-            end.request.doubts.extend(_unknown_requirements(end.request, self._server))
         return ScriptEnd(self._commands, self._ends, _deferred(self._ends))
 
     def _run_parts(self, command: Command) -> bool:
@@ -274,21 +270,6 @@ def _progress_deadline(item: Object, condition: str) -> Seconds:
     return value_at(as_document(item), "spec.progressDeadlineSeconds") or 0
 
 
-def _unknown_requirements(request: Request, server: ScriptServer) -> Iterator[str]:
-    """Yield a clause for each newly required ConfigMap or Secret that may not exist."""
-    snapshot = server.snapshot
-    for write in request.writes:
-        before = requirements_of(write.old, snapshot) if write.old else ()
-        if write.new is None or before is None:
-            continue
-        for wanted in requirements_of(write.new, snapshot) or ():
-            address = wanted.kind, write.new.namespace, wanted.name
-            is_settled = wanted in before or wanted.is_for_images or snapshot.contents_of(*address)
-            if not (is_settled or server.is_known_to_exist(*address)):
-                needs = f"{ObjectName.of(write.new)} needs {wanted.kind} {wanted.name}"
-                yield f"{needs}, and it is not known whether that exists"
-
-
 def _deferred(ends: Sequence[CommandEnd]) -> dict[ObjectName, Write]:
     """Return the deferred writes. One that may affect a later command is a doubt instead."""
     found: dict[ObjectName, Write] = {}
@@ -303,5 +284,5 @@ def _deferred(ends: Sequence[CommandEnd]) -> dict[ObjectName, Write]:
                 found[write.name] = replace(write, old=first.old) if first else write
             else:
                 clause = f"what {write.name} does to pods during the later commands"
-                end.request.unknown.append(f"{clause} is not simulated")
+                end.request.doubt(f"{clause} is not simulated")
     return found

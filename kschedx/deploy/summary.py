@@ -1,23 +1,28 @@
 """What the commands of a script report themselves, apart from its rollouts and drains."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from itertools import dropwhile
 
 from kschedx.api.pod import Pod
 from kschedx.api.workloads.workload import Workload
+from kschedx.apiserver.write import Write
 from kschedx.base.record import replace
-from kschedx.base.words import agree, format_count, join_all
+from kschedx.base.words import agree, format_count, spellings
+from kschedx.cluster.clock import CONTROLLER_SECONDS, format_rounded
 from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.accounting import short_name
+from kschedx.deploy.kind_roles import admitted_resources
 from kschedx.deploy.mistakes import mistakes_in
 from kschedx.deploy.simulated import SimulatedScript
 from kschedx.deploy.steps import CommandEnd
 from kschedx.deploy.undone import undoing
 from kschedx.deploy.waits import why_in_vain
-from kschedx.risks.risk import Doubt, Risk, RiskCode
+from kschedx.risks.risk import Doubt, DoubtCode, Risk, RiskCode, would
 from kschedx.rows.row import Label, Row
 from kschedx.scenarios.missing_pods import why_missing, why_undecided
 from kschedx.scenarios.summary import Summary
+from kschedx.simulate.controllers.job import seconds_left
 from kschedx.simulate.effect import BARE_POD
 
 
@@ -34,15 +39,46 @@ def script_summary(run: SimulatedScript) -> Summary:
         ]
         writes = *request.writes, *request.other_writes
         own += (risk for write in writes for risk in mistakes_in(write))
+        own += (risk for write in request.changes for risk in _later_deadline(write, run))
         own += (risk for write in request.changes for risk in undoing(write, run.scenario.snapshot))
         risks += (replace(risk, line=line) for risk in own)
-        doubts += (Doubt(text, line=line) for text in request.unknown)
-        doubts += (Doubt(f"{w.name}: {d.message}", line=line) for w in writes for d in w.doubts[:1])
-        doubts += (Doubt(text, is_about_outcome=False, line=line) for text in request.doubts)
+        doubts += (
+            replace(doubt, line=line) for doubt in (*request.doubts, *_possible_refusals(writes))
+        )
+    doubts += _after_new_webhooks(run)
     rows = tuple(Row(Label.NOTE, text) for text in _notes(run))
     return Summary(
         rows=rows, outlook=" ".join(_flow(run)), risks=tuple(risks), doubts=tuple(doubts)
     )
+
+
+def _later_deadline(write: Write, run: SimulatedScript) -> Iterator[Risk]:
+    """Yield a running Job whose new deadline comes after the end of the simulation."""
+    left = seconds_left(write.old, write.new, run.scenario.snapshot)
+    if left is not None and left > CONTROLLER_SECONDS:
+        clause = f"{write.name} would fail unless it completes within {format_rounded(left)}"
+        yield Risk(RiskCode.DEADLINE, write.name, clause, is_certain=False)
+
+
+def _possible_refusals(writes: Sequence[Write]) -> Iterator[Doubt]:
+    for write in (each for each in writes if each.doubts):
+        message = f"{write.name}: {write.doubts[0].message}"
+        yield Doubt(message, code=DoubtCode.MAY_BE_REFUSED, objects=(write.name,))
+
+
+def _after_new_webhooks(run: SimulatedScript) -> Iterator[Doubt]:
+    """Yield the first write that each changed webhook sees. Its server may not run yet."""
+    watched: dict[ObjectName, set[str]] = {}
+    for end in run.ends:
+        for write in (*end.request.other_writes, *end.request.writes):
+            words = set(spellings(write.name.kind.partition(".")[0]))
+            for hook in [name for name, resources in watched.items() if resources & words]:
+                del watched[hook]
+                message = f"{hook} may refuse {short_name(write.name)}"
+                yield Doubt(message, line=_line(end, run), code=DoubtCode.POLICY, objects=(hook,))
+            is_webhook = write.name.kind.endswith("WebhookConfiguration") and write.after
+            if is_webhook and write.old is None:
+                watched[write.name] = admitted_resources(write.after or {}) or set()
 
 
 def with_line_of_drain(drain: Summary, run: SimulatedScript) -> Summary:
@@ -95,8 +131,10 @@ def _interruption(run: SimulatedScript, position: int) -> Iterator[Risk]:
     changes = (command for command in later if command.may_change)
     if (change := next(changes, None)) is not None and id(change) not in reached:
         code = RiskCode.STUCK if end.request.never_ends else RiskCode.REFUSED
-        clause = f"{end.command.name} would stop the script before line {change.line}"
-        yield Risk(code, None, clause, end.request.interruption)
+        is_certain = not end.request.may_interrupt
+        verb = would(is_certain=is_certain)
+        clause = f"{end.command.name} {verb} stop the script before line {change.line}"
+        yield Risk(code, None, clause, end.request.interruption, is_certain)
 
 
 def _unfinished(run: SimulatedScript) -> Iterator[Risk]:
@@ -110,11 +148,6 @@ def _unfinished(run: SimulatedScript) -> Iterator[Risk]:
 
 def _notes(run: SimulatedScript) -> Iterator[str]:
     requests = [end.request for end in run.ends]
-    if kinds := sorted({kind for request in requests for kind in request.not_simulated}):
-        yield (
-            f"not simulated: what the written {join_all(kinds)} "
-            "objects do to traffic, rights or apps"
-        )
     yield from dict.fromkeys(note for request in requests for note in request.notes)
 
 

@@ -42,7 +42,12 @@ from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Contents, Snapshot, key_of
 
 _DRAINS_FIRST: Final = "karpenter.sh/termination"
-_KNOWN_FINALIZERS: Final = (_DRAINS_FIRST, "kubernetes.io/pvc-protection", "foregroundDeletion")
+_KNOWN_FINALIZERS: Final = (
+    _DRAINS_FIRST,
+    "foregroundDeletion",
+    "kubernetes.io/pv-protection",
+    "kubernetes.io/pvc-protection",
+)
 _OF_ADMISSION: Final = (LimitRange, Namespace, PriorityClass, ResourceQuota, ServiceAccount)
 
 
@@ -91,12 +96,12 @@ class Writer(Record):
             self._world.create_claims([item])
         elif write.new is None:
             self._delete_other(item)
+        elif item.metadata.deletion_timestamp and not item.metadata.finalizers:
+            self._remove_other(item)
         else:
             self._put_other(item, write)
         if write.new is None and not (write.orphans or isinstance(item, Pod)):
             self._after_deletion(item)
-        if isinstance(item, Service) and write.changes_spec:
-            self.request.not_simulated.append(item.kind_name)
 
     def write_unread(self) -> None:
         """Follow the command's writes to objects that the simulation does not hold."""
@@ -107,9 +112,11 @@ class Writer(Record):
                 kind = BY_TYPE.get(type(item))
                 if kind and not deleted.name and deleted.is_kind(kind.api_version, kind.kind):
                     self._workload(item, Write(item, None))
-        if self.request.rewritten:
-            rewritten = {**world.snapshot.rewritten, **self.request.rewritten}
-            world.cache.set_snapshot(replace(world.snapshot, rewritten=rewritten))
+        if self.request.rewritten or self.request.may_gain_objects:
+            now = world.snapshot
+            rewritten = {**now.rewritten, **self.request.rewritten}
+            gaining = now.may_gain_objects | self.request.may_gain_objects
+            world.cache.set_snapshot(replace(now, rewritten=rewritten, may_gain_objects=gaining))
             retry_starts(world)
         for kind_name, namespace, name in self.request.rewritten:
             if kind_name == ServiceAccount.kind_name:
@@ -119,7 +126,7 @@ class Writer(Record):
         name, kind = ObjectName.of(item), BY_TYPE.get(type(item))
         if held := [each for each in item.metadata.finalizers if each not in _KNOWN_FINALIZERS]:
             finalizers = noun_and_names("finalizer", held)
-            self.request.unknown.append(f"{name} has the {finalizers}, which may keep it")
+            self.request.doubt(f"{name} has the {finalizers}, which may keep it")
         if isinstance(item, PodOwner) and kind is not None:
             owner = DeletedOwner(f"{kind.kind}.{kind.groups[0]}", item.namespace, item.name)
             self._collect_garbage(owner.owns, item.namespace)
@@ -155,7 +162,7 @@ class Writer(Record):
             return
         self._add_subject(self._world.store.top_owner(owner))
         if users := users_of_template(item, self._world.initial.snapshot):
-            self.request.unknown.append(
+            self.request.doubt(
                 f"the rollout of {ObjectName.of(users[0])}, which "
                 "uses this template, is not simulated"
             )
@@ -199,7 +206,7 @@ class Writer(Record):
             if refusal := world.admission.refusal(world.views.of(pod), None):
                 raise RefusedError(f"the API server refuses Pod {pod.key}: {refusal.message}")
             if pod.spec.node_name or not world.create(pod, None):
-                self.request.unknown.append(f"the creation of pod {pod.key} is not simulated")
+                self.request.doubt(f"the creation of pod {pod.key} is not simulated")
         elif live is not None and write.new is None:
             self._delete_pod(live)
         elif live is not None:
@@ -216,7 +223,7 @@ class Writer(Record):
         world = self._world
         owner = world.store.workloads.get(live.owner) if live.owner else None
         if owner and pod.labels != live.pod.labels and not may_match(owner.selector, pod.labels):
-            self.request.unknown.append(
+            self.request.doubt(
                 f"it takes pod {pod.key} from its controller, which is not simulated"
             )
         was_held = live.pod.holding_finalizers
@@ -239,9 +246,7 @@ class Writer(Record):
         claims = self._world.snapshot.all(PersistentVolumeClaim).values()
         unbound = (claim for claim in claims if not claim.spec.volume_name)
         if isinstance(item, PersistentVolume) and (claim := next(unbound, None)):
-            self.request.unknown.append(
-                f"whether {ObjectName.of(claim)} binds to it is not simulated"
-            )
+            self.request.doubt(f"whether {ObjectName.of(claim)} binds to it is not simulated")
         if isinstance(item, HorizontalPodAutoscaler):
             for target in self._within_limits(item):
                 self._workload(target, Write(self._world.store.workloads[Owner.of(target)], target))
@@ -258,10 +263,6 @@ class Writer(Record):
 
     def _delete_other(self, item: Object) -> None:
         world = self._world
-        if isinstance(item, PersistentVolume | PersistentVolumeClaim):
-            self.request.unknown.append(
-                "what the storage system does with the data is not simulated"
-            )
         if self._is_in_use(item):
             metadata = replace(item.metadata, deletion_timestamp=world.timestamp())
             world.set_objects([replace(item, metadata=metadata)])
@@ -271,6 +272,10 @@ class Writer(Record):
             self.request.rewritten.update(
                 {(kind, item.name, ""): Contents(exists=False) for kind in CONFIG_KINDS}
             )
+        self._remove_other(item)
+
+    def _remove_other(self, item: Object) -> None:
+        world = self._world
         if world.snapshot.get(type(item), key_of(item)) is None:
             return  # it has gone with its owner
         world.cache.set_snapshot(world.snapshot.without_object(type(item), key_of(item)))
@@ -291,6 +296,8 @@ class Writer(Record):
         """Let admission, blocked controllers and waiting pods see a changed object."""
         world = self._world
         world.admission.follow(world.snapshot)
+        if isinstance(item, ServiceAccount):
+            retry_starts(world)
         world.last_change = world.pods_changed_at = world.now
         for namespace in sorted({owner.namespace for owner in world.blocked.reasons}):
             for owner, at in world.blocked.plan_retries(namespace, world.now, world.choose):

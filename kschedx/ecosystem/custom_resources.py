@@ -5,7 +5,10 @@ of manifests.
 """
 
 from collections.abc import Callable, Mapping
+from enum import Enum, auto
 from typing import Any, Final
+
+from kschedx.base.words import spellings
 
 _MAKE_PODS: Final = {
     "acid.zalan.do": "postgresql",
@@ -40,10 +43,8 @@ _MAKE_NONE: Final = frozenset(
         "argoproj.io/WorkflowTemplate",
         "caching.internal.knative.dev",
         "cluster.x-k8s.io",
-        "constraints.gatekeeper.sh",
         "image.toolkit.fluxcd.io",
         "kyverno.io",
-        "mutations.gatekeeper.sh",
         "notification.toolkit.fluxcd.io",
         "opentelemetry.io/Instrumentation",
         "serving.kserve.io/ClusterServingRuntime",
@@ -74,6 +75,70 @@ They are used for unknown kinds, and are searched for only at the top level of t
 _MAX_DEPTH: Final = 8
 
 
+class Purpose(Enum):
+    """What a known custom resource is for, if it makes no pods itself."""
+
+    ROUTE = auto()
+    MAKES_SECRET = auto()
+    RUNS_NO_PODS = auto()
+    POLICY = auto()
+    """It may refuse, change or scale the pods of others."""
+
+
+SECRET_NAMES: Final = {
+    ("bitnami.com", "SealedSecret"): "spec.template.metadata.name",
+    ("cert-manager.io", "Certificate"): "spec.secretName",
+    ("external-secrets.io", "ExternalSecret"): "spec.target.name",
+    ("onepassword.com", "OnePasswordItem"): "metadata.name",
+    ("secrets.hashicorp.com", "VaultDynamicSecret"): "spec.destination.name",
+    ("secrets.hashicorp.com", "VaultStaticSecret"): "spec.destination.name",
+}
+"""The field with the name of the Secret that a resource makes. By default, it is its own name."""
+_PURPOSES: Final = {
+    Purpose.ROUTE: {
+        "gateway.networking.k8s.io": "GRPCRoute Gateway HTTPRoute TCPRoute TLSRoute UDPRoute",
+        "networking.istio.io": "Gateway VirtualService",
+        "projectcontour.io": "HTTPProxy",
+        "route.openshift.io": "Route",
+        "traefik.io": "IngressRoute IngressRouteTCP IngressRouteUDP",
+    },
+    Purpose.RUNS_NO_PODS: {
+        "cert-manager.io": "ClusterIssuer Issuer",
+        "cilium.io": "CiliumClusterwideNetworkPolicy CiliumNetworkPolicy",
+        "external-secrets.io": "ClusterSecretStore PushSecret SecretStore",
+        "gateway.networking.k8s.io": "BackendTLSPolicy GatewayClass ReferenceGrant",
+        "grafana.integreatly.org": "GrafanaDashboard GrafanaDatasource GrafanaFolder",
+        "kafka.strimzi.io": "KafkaTopic",
+        "monitoring.coreos.com": "AlertmanagerConfig PodMonitor Probe PrometheusRule ScrapeConfig "
+        "ServiceMonitor",
+        "networking.istio.io": "DestinationRule ServiceEntry",
+        "security.istio.io": "AuthorizationPolicy PeerAuthentication RequestAuthentication",
+        "traefik.io": "Middleware",
+    },
+    Purpose.POLICY: {
+        "constraints.gatekeeper.sh": "*",
+        "keda.sh": "ScaledObject",
+        "kyverno.io": "ClusterPolicy Policy",
+        "mutations.gatekeeper.sh": "*",
+        "policies.kubewarden.io": "*",
+        "policies.kyverno.io": "*",
+        "templates.gatekeeper.sh": "*",
+    },
+}
+"""The kinds with each purpose, by API group."""
+
+
+def purpose_of(group: str, word: str) -> Purpose | None:
+    """Return the purpose of a kind, which may be written as kubectl takes it; None if unlisted."""
+    if any(group == its and word.lower() in spellings(kind) for its, kind in SECRET_NAMES):
+        return Purpose.MAKES_SECRET
+    for purpose, by_group in _PURPOSES.items():
+        kinds = by_group.get(group, "").split()
+        if any(kind == "*" or word.lower() in spellings(kind) for kind in kinds):
+            return purpose
+    return None
+
+
 def pod_making_kind(word: str) -> str | None:
     """Return the kind for a kubectl resource name, such as "Rollout" for "rollouts".
 
@@ -93,7 +158,8 @@ def makes_pods(group: str, kind: str, spec: Any) -> bool:
     """Return whether an operator creates pods for a custom resource."""
     if kind in _MAKE_PODS.get(group, "").split():
         return True
-    if not isinstance(spec, dict) or not _MAKE_NONE.isdisjoint((group, f"{group}/{kind}")):
+    is_listed = purpose_of(group, kind) or not _MAKE_NONE.isdisjoint((group, f"{group}/{kind}"))
+    if is_listed or not isinstance(spec, dict):
         return False
     return not _ABOUT_SERVERS.isdisjoint(spec) or _is_about_pods(spec, _MAX_DEPTH)
 

@@ -1,12 +1,13 @@
 """The report of `kschedx check`."""
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Self
 
 from kschedx.base.published import Hidden, published
-from kschedx.base.record import Record
+from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, format_count, join_all, join_names
+from kschedx.check.accept import not_accepted
 from kschedx.check.fail_on import FailOn, Strictness
 from kschedx.check.findings import (
     Checked,
@@ -22,6 +23,7 @@ from kschedx.deploy.gitops.delivery import deletions
 from kschedx.fixes.fix import Fix
 from kschedx.reports.report import Report
 from kschedx.risks.assessment import Assessment
+from kschedx.risks.assumption import Assumption
 from kschedx.risks.risk import Doubt, RiskCode, Verdict
 from kschedx.rows.row import Row
 from kschedx.simulate.effect import Effect, worst_of_each
@@ -194,12 +196,8 @@ class CheckReport(Report, kw_only=True):
 
     Findings of the --base manifests do not count, nor do those about later rollouts and drains.
     """
-    fail_on: FailOn = FailOn.ERROR
-    """The lowest severity that makes the check fail."""
-    fail_on_harm: bool = False
-    """Whether a finding with `harmed` workloads makes the check fail too."""
-    fail_on_risk: bool = False
-    """Whether any verdict but `ok` does."""
+    strictness: Hidden[Strictness] = Strictness()
+    assumptions: Hidden[tuple[Assumption, ...]] = ()
     cluster_assumed: bool = False
     """Whether no cluster was read (--no-cluster). The first of the notes says what was assumed."""
     accepted: int = 0
@@ -228,6 +226,26 @@ class CheckReport(Report, kw_only=True):
     """The paths and patterns of --exclude and of the settings file."""
 
     @published
+    def fail_on(self) -> FailOn:
+        """The lowest severity that makes the check fail."""
+        return self.strictness.level
+
+    @published
+    def fail_on_harm(self) -> bool:
+        """Whether a finding with `harmed` workloads makes the check fail too."""
+        return self.strictness.harm
+
+    @published
+    def fail_on_unsafe(self) -> bool:
+        """Whether the verdicts `refused`, `stuck` and `unsafe` do."""
+        return self.strictness.unsafe
+
+    @published
+    def fail_on_risk(self) -> bool:
+        """Whether any verdict but `ok` does."""
+        return self.strictness.risk
+
+    @published
     def effects(self) -> tuple[Effect, ...]:
         """The worst effect on each workload in any of the findings."""
         return worst_of_each(each for finding in self.findings for each in finding.effects)
@@ -245,18 +263,29 @@ class CheckReport(Report, kw_only=True):
     @published
     def failed(self) -> bool:
         """Whether the check fails."""
-        return bool(self.failing) or (self.fail_on_risk and bool(self.not_checked))
+        return bool(self.failing or self._failing_doubts.doubts)
 
     @published
     def assessment(self) -> Assessment:
         """The risks and doubts of the findings, whatever their severities."""
         reported = {finding.object for finding in self.findings}
-        silenced = (
-            Doubt(f"{name} is not checked") for name in self.not_checked if name not in reported
-        )
-        return Assessment.across(
-            [*(finding.assessment for finding in self.findings), Assessment.of((), silenced)]
-        )
+        silenced = _doubts_about(name for name in self.not_checked if name not in reported)
+        found = Assessment.across([*(finding.assessment for finding in self.findings), silenced])
+        return replace(found, assumptions=self.assumptions)
+
+    @property
+    def _failing_doubts(self) -> Assessment:
+        """The doubts that a baseline or --disable hides. --fail-on risk still fails for them."""
+        reported = {finding.object for finding in self.findings if finding.leaves_unchecked}
+        hidden = (name for name in self.not_checked if self.fail_on_risk and name not in reported)
+        return not_accepted(_doubts_about(hidden), self.strictness.accepted)
+
+    @property
+    def remarks(self) -> Iterator[str]:
+        """Lines on what --accept has let pass, or would. An error is to be corrected instead."""
+        failing = Assessment.across([*(f.assessment for f in self.failing), self._failing_doubts])
+        is_mild = all(finding.severity is not Severity.ERROR for finding in self.failing)
+        return self.strictness.remarks(self.assessment, failing if is_mild else None)
 
     @published
     def counts(self) -> Mapping[Severity, int]:
@@ -323,7 +352,7 @@ class CheckReport(Report, kw_only=True):
         return tuple(filter(self.fails, self.findings))
 
     def fails(self, finding: Finding) -> bool:
-        return Strictness(self.fail_on, self.fail_on_harm, self.fail_on_risk).fails(
+        return self.strictness.fails(
             is_error=finding.severity is Severity.ERROR,
             is_warning=finding.severity is Severity.WARNING,
             harms=bool(finding.harmed),
@@ -339,3 +368,7 @@ class CheckReport(Report, kw_only=True):
         }
         findings = (f"{format_count(n, 'finding')} {why}" for why, n in counts.items() if n)
         return *findings, *filter(None, [self.limit_note])
+
+
+def _doubts_about(names: Iterable[ObjectName]) -> Assessment:
+    return Assessment.of((), (Doubt(f"{name} is not checked", objects=(name,)) for name in names))

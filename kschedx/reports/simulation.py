@@ -10,7 +10,7 @@ from kschedx.risks.assessment import Assessment
 from kschedx.rows.row import Label, Row
 from kschedx.simulate.effect import Effect, LastingLoss, lasting_losses
 
-_WARNING_LABELS: Final = (Label.THEN, Label.HARM, Label.UNSURE, Label.NOTE)
+_WARNING_LABELS: Final = (Label.THEN, Label.HARM, Label.UNSURE, Label.ASSUMES, Label.NOTE)
 
 
 class SimulationReport(Report, kw_only=True):

@@ -8,7 +8,8 @@ from kschedx.base.published import published
 from kschedx.base.record import Record, replace
 from kschedx.base.words import agree, as_sentence, begin_sentence, format_count, join_all
 from kschedx.cluster.ownership import Owner
-from kschedx.risks.risk import Doubt, Risk, RiskCode, Verdict
+from kschedx.risks.assumption import Assumption, assumption_rows
+from kschedx.risks.risk import Concern, Doubt, Risk, RiskCode, Verdict
 from kschedx.rows.effects import EffectTable, table_of
 from kschedx.rows.row import Label, Row
 from kschedx.simulate.effect import Effect
@@ -26,6 +27,8 @@ class Assessment(Record):
     """What the change would or may harm, the worst first. A workload can have several risks."""
     doubts: tuple[Doubt, ...] = ()
     """What is not known, and could hide a risk."""
+    assumptions: tuple[Assumption, ...] = ()
+    """What no simulation can show, such as that a new image works."""
 
     @classmethod
     def of(cls, risks: Iterable[Risk], doubts: Iterable[Doubt] = ()) -> Self:
@@ -42,7 +45,9 @@ class Assessment(Record):
     def across(cls, parts: Sequence[Self]) -> Self:
         """Combine the assessments of several changes."""
         risks = (risk for part in parts for risk in part.risks)
-        return cls.of(risks, (doubt for part in parts for doubt in part.doubts))
+        found = cls.of(risks, (doubt for part in parts for doubt in part.doubts))
+        assumed = dict.fromkeys(each for part in parts for each in part.assumptions)
+        return replace(found, assumptions=tuple(assumed))
 
     @published
     def verdict(self) -> Verdict:
@@ -52,10 +57,13 @@ class Assessment(Record):
         return Verdict.NOT_CHECKED if self.doubts else Verdict.OK
 
     @property
+    def concerns(self) -> tuple[Concern, ...]:
+        return *self.risks, *self.doubts
+
+    @property
     def reason(self) -> str:
         """A clause on the worst risk, or else on the first doubt; empty if the change is OK."""
-        reasons: Sequence[Risk | Doubt] = self.risks or self.doubts
-        return reasons[0].message if reasons else ""
+        return self.concerns[0].message if self.concerns else ""
 
     def text(self, if_ok: str) -> str:
         """Return the verdict in one or two sentences. `if_ok` says what a safe change does."""
@@ -75,8 +83,6 @@ class Assessment(Record):
         worst = self.risks[0]
         if destroyed := self._destroyed():
             return as_sentence(destroyed.clause)
-        if worst.verdict is Verdict.CAUTION and self.doubts:
-            return "A worse risk is not ruled out."
         alike = {risk.workload for risk in self.risks if risk.verdict is worst.verdict}
         if count := len(alike - {worst.workload, None}):
             others = format_count(count, "more workload" if worst.workload else "workload")
@@ -105,6 +111,8 @@ class Assessment(Record):
             yield Row(Label.UNSURE, text, is_detail=place >= _MAX_ROWS)
             for row in doubt.rows:  # under their own labels, they would seem to explain the verdict
                 yield replace(row, label=Label.UNSURE, is_detail=row.is_detail or place > 0)
+        if self.verdict not in _STOPPING:
+            yield from assumption_rows(self.assumptions)
 
     def _risk_rows(self) -> Iterator[Row]:
         worst, *others = self.risks

@@ -48,6 +48,10 @@ class RiskCode(StrEnum):
     """For a time, a workload has no Ready pod or is below its budget."""
     REMOVED = "removed"
     """The change deletes a workload or most of its pods, or takes a DaemonSet off a node."""
+    NO_MAJORITY = "no-majority"
+    """For a time or for good, a StatefulSet of three or more pods has at most half of them."""
+    EMPTY_CLAIM = "empty-claim"
+    """A workload leaves the claim with its data, and starts on a new one."""
     NO_RESTART = "no-restart"
     """A pod keeps running, but would not be replaced."""
     PREEMPTION = "preemption"
@@ -74,6 +78,33 @@ _VERDICTS: Final = {
     RiskCode.OUTAGE: Verdict.UNSAFE,
 }
 """The verdicts that are worse than Caution."""
+
+
+class DoubtCode(StrEnum):
+    """A kind of doubt."""
+
+    NOT_READ = "not-read"
+    """The input lacks a kind, an object or a field."""
+    HELM_SNAPSHOT = "helm-snapshot"
+    """A snapshot does not show a release as Helm has stored it."""
+    MAY_BE_REFUSED = "may-be-refused"
+    """The API server may refuse a write, for a reason that cannot be read."""
+    REFERENCE = "reference"
+    """New pods need a ConfigMap, a Secret or a key that may not exist."""
+    MAY_NOT_START = "may-not-start"
+    """New pods need a setting of the kubelet, or a controller that makes them Ready."""
+    FIELD = "field"
+    """The effect of a changed field, such as an owner reference, is not simulated."""
+    POLICY = "policy"
+    """A written object, such as a webhook, may refuse or change pods."""
+    CUSTOM_RESOURCE = "custom-resource"
+    """A written custom resource may make, refuse or change pods."""
+    TRAFFIC = "traffic"
+    """A route is deleted, or a Service no longer leads to its pods."""
+    RIGHTS = "rights"
+    """A role or a binding is deleted."""
+    NOT_SIMULATED = "not-simulated"
+    """The simulation cannot decide something else."""
 
 
 class RiskTopic(Enum):
@@ -116,6 +147,10 @@ class RiskTopic(Enum):
             RiskTopic.UNUSABLE_CLAIM,
         )
         return self is RiskTopic.DEADLOCK or self in unplaced
+
+    @property
+    def stops_starts(self) -> bool:
+        return self in (RiskTopic.CANNOT_START, RiskTopic.UNFILLED_VALUE)
 
     @property
     def is_conditional(self) -> bool:
@@ -182,6 +217,8 @@ class Risk(Record):
     topic: Hidden[RiskTopic] = RiskTopic.OTHER
     origin: Hidden[RiskOrigin | None] = None
     """The written object that causes it, if one does."""
+    others: Hidden[tuple[ObjectName, ...]] = ()
+    """The objects that it concerns if it has no workload, such as deleted claims."""
 
     @classmethod
     def of(cls, code: RiskCode, topic: RiskTopic, origin: RiskOrigin) -> Self:
@@ -209,6 +246,12 @@ class Risk(Record):
         if self.is_unavoidable:
             return Verdict.CAUTION
         return _VERDICTS.get(self.code, Verdict.CAUTION)
+
+    @published
+    def objects(self) -> tuple[ObjectName, ...]:
+        """The objects that it concerns. `--accept CODE=KIND/NAMESPACE/NAME` must name them all."""
+        only = self.workload or (self.origin and self.origin.object)
+        return self.others or ((only,) if only else ())
 
     @published
     def message(self) -> str:
@@ -244,11 +287,20 @@ class Doubt(Record):
     topic: Hidden[RiskTopic] = RiskTopic.OTHER
     origin: Hidden[RiskOrigin | None] = None
     """The written object that it is about, if there is one."""
+    code: DoubtCode = DoubtCode.NOT_SIMULATED
+    objects: tuple[ObjectName, ...] = ()
+    """The objects that it is about; none if it is about the whole change."""
 
     @classmethod
-    def of(cls, origin: RiskOrigin, *, is_about_outcome: bool = True) -> Self:
+    def of(
+        cls,
+        origin: RiskOrigin,
+        code: DoubtCode = DoubtCode.NOT_SIMULATED,
+        *,
+        is_about_outcome: bool = True,
+    ) -> Self:
         """Return the doubt about a written object."""
-        return cls("", is_about_outcome).with_origin(origin)
+        return cls("", is_about_outcome, code=code, objects=(origin.object,)).with_origin(origin)
 
     def with_origin(self, origin: RiskOrigin) -> Self:
         message = ": ".join(filter(None, (origin.headline, origin.label)))

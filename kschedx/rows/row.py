@@ -29,6 +29,7 @@ class Label(enum.StrEnum):
     RESULT = "Result"
     HARM = "Harm"
     UNSURE = "Unsure"
+    ASSUMES = "Assumes"
     ASK = "Ask"
     NOTE = "Note"
     IN_GIT = "In git"

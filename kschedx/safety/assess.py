@@ -1,27 +1,50 @@
 """`assess`, the one function that finds the risks and doubts of any change."""
 
 from kschedx.base.record import replace
+from kschedx.risks.assumption import Assumption
 from kschedx.safety.assessed import Assessed, Depth, assess_orders
 from kschedx.safety.look_ahead import look_ahead
-from kschedx.safety.parts import applied_in, script_in
+from kschedx.safety.parts import applied_in, rollouts_in, script_in
 from kschedx.scenarios.summary import Summary
 from kschedx.simulate.scenario import Scenario
 
 
 def assess(scenario: Scenario, depth: Depth | None = None) -> Assessed:
     """Simulate a change in several orders of events, and then what it leaves to happen later."""
-    return replace(assess_orders(scenario, depth or Depth()), find_further=_further)
+    assessed = assess_orders(scenario, depth or Depth())
+    return replace(assessed, find_further=_further, find_assumptions=_assumptions)
 
 
 def _further(assessed: Assessed) -> Summary:
-    script = script_in(assessed.worst)
     if (applied := applied_in(assessed.worst)) is not None:
         from kschedx.safety.manifests.concerns import manifest_concerns
 
         return Summary.of_concerns(manifest_concerns(applied, assessed.depth, assessed.own))
     found = look_ahead(assessed)
-    if script is not None and script.deferred:
+    if (script := script_in(assessed.worst)) is None:
+        return found
+    if unseen := script.may_roll_out:
+        from kschedx.safety.possible_rollouts import possible_rollout
+        from kschedx.scenarios.rollout.capacity_proof import CapacityProof
+
+        proof = CapacityProof(script.scenario.control_plane, script.result.snapshot)
+        possible = (each for item in unseen for each in possible_rollout(item, script, proof))
+        found = Summary.of_concerns((*found.concerns, *possible))
+    if script.deferred:
         from kschedx.safety.deferred import with_deferred
 
         return with_deferred(found, script, assessed.depth)
     return found
+
+
+def _assumptions(assessed: Assessed) -> tuple[Assumption, ...]:
+    run, writes = assessed.worst, assessed.depth.writes
+    if script := script_in(run):
+        writes = script.writes
+    first, last = run.world.initial.store.workloads, run.world.store.workloads
+    rolled_out = [(first.get(owner), last[owner]) for owner in rollouts_in(run) if owner in last]
+    if not (writes or rolled_out):
+        return ()
+    from kschedx.safety.assumptions import assumptions_of
+
+    return assumptions_of(writes, rolled_out, assessed.before)

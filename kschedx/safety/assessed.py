@@ -7,19 +7,23 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
+from kschedx.apiserver.write import Write
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.base.words import as_sentence, format_count
 from kschedx.cluster.missing_facts import unseen_pods
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.risks.assessment import Assessment
-from kschedx.risks.risk import ChangeOutcome, Doubt, Risk, RiskCode, Verdict
+from kschedx.risks.assumption import Assumption
+from kschedx.risks.risk import ChangeOutcome, Concern, Doubt, DoubtCode, Risk, RiskCode
 from kschedx.rows.effects import dip_clause, workload_name
 from kschedx.rows.row import Label, Row, within_card
 from kschedx.rows.workloads import UNSEEN_PODS
+from kschedx.safety.failed_starts import start_concern
 from kschedx.safety.left_behind import scaled_back, stopped_control_plane
 from kschedx.safety.lost_data import lost_data
 from kschedx.safety.next_restart import NextRestarts
+from kschedx.safety.other_times import OTHER_TIMES, with_other_times
 from kschedx.safety.parts import applied_in, drain_in, rollouts_in, script_in
 from kschedx.safety.workload_risks import workload_risks
 from kschedx.scenarios.competition import pods_compete
@@ -73,12 +77,16 @@ class Depth(Record):
     """The cluster before the change, if the scenario begins with a part of it applied."""
     known: Assessment = Assessment()
     """The risks and doubts of that part."""
+    writes: Sequence[Write] = ()
+    """The writes of that part."""
     explains: int = 3
     """The number of losses whose causes are found. Each takes a replay."""
     as_it_stands: bool = False
     """Whether to report also what is wrong with a written object before the change."""
     suspected: Collection[ObjectName] = ()
     """The workloads whose disruption budgets are tested although nothing changes."""
+    tests_possible_rollouts: bool = True
+    """Whether manifests that seem unchanged may start a rollout."""
     node_loss: bool = False
     """Whether to test if the written workloads could lose any one node."""
     with_fixes: bool = False
@@ -94,7 +102,11 @@ def assess_orders(scenario: Scenario, depth: Depth) -> Assessed:
     runs = _with_variants(runs, [*filter(None, [drain]), *rollouts])
     effects, is_one_of_many = _effects(runs, samples=depth.order == "both")
     search = Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs))
-    return Assessed(depth, runs, rollouts, drain, effects, search, is_one_of_many)
+    assessed = Assessed(depth, runs, rollouts, drain, effects, search, is_one_of_many)
+    if depth.order == "both" and (worse := with_other_times(runs[0], effects)):
+        runs, effects = [*runs, worse[0]], worse[1]
+        return replace(assessed, runs=runs, effects=effects, depends_on_times=True)
+    return assessed
 
 
 def _orders_worth_trying(first: Simulated) -> int:
@@ -194,6 +206,9 @@ class Assessed(Record, dict=True):
     is_one_of_many: bool
     find_further: Callable[[Assessed], Summary] = lambda _: Summary()
     """The function that finds the risks which take simulations of their own."""
+    find_assumptions: Callable[[Assessed], tuple[Assumption, ...]] = lambda _: ()
+    depends_on_times: bool = False
+    """Whether a risk shows only if pods start more slowly and stop sooner than assumed."""
 
     @cached_property
     def worst(self) -> Simulated:
@@ -247,10 +262,16 @@ class Assessed(Record, dict=True):
         if (script := script_in(self.worst)) and script.has_unknown_help:
             risks = list(map(_unless_helped, risks))
         doubts = (doubt for each in reported for doubt in each.doubts)
+        starts = Summary.of_concerns(self._doubted_starts())
         return Summary(
-            risks=(*risks, *self._workload_risks(), *self._left_behind()),
-            doubts=(*doubts, *known.doubts, *self._doubts()),
+            risks=(*risks, *starts.risks, *self._workload_risks(), *self._left_behind()),
+            doubts=(*doubts, *starts.doubts, *known.doubts, *self._doubts()),
         )
+
+    def _doubted_starts(self) -> Iterator[Concern]:
+        """Yield the workloads whose pods start in the simulation, and may not in the cluster."""
+        doubts = {} if applied_in(self.worst) else self.worst.world.starts.doubts
+        return (start_concern(ObjectName(*owner), why) for owner, why in doubts.items())
 
     @property
     def _is_refused(self) -> bool:
@@ -259,7 +280,8 @@ class Assessed(Record, dict=True):
 
     @cached_property
     def assessment(self) -> Assessment:
-        return Assessment.across([self.own.assessment, self.further.assessment])
+        found = Assessment.across([self.own.assessment, self.further.assessment])
+        return replace(found, assumptions=self.find_assumptions(self))
 
     @property
     def before(self) -> Snapshot:
@@ -350,13 +372,13 @@ class Assessed(Record, dict=True):
                 and world.snapshot is not world.initial.snapshot
                 and (unseen := unseen_pods(world.snapshot))
             ):
-                yield Doubt(unseen, rows=(UNSEEN_PODS,))
+                yield Doubt(unseen, rows=(UNSEEN_PODS,), code=DoubtCode.NOT_READ)
         is_failure = bool(world.failed_nodes)
         for effect in () if world.not_checked else self.effects:
             why = effect.not_checked if effect.is_short else ""
             if effect.is_subject and effect.owner not in self.summaries:
                 why = why or why_undecided(world, effect.owner)
-            if why:
+            if why and effect.owner not in world.starts.doubts:
                 yield Doubt(
                     f"{workload_name(effect)} may not get its pods: {why}",
                     is_failure or effect.is_subject,
@@ -382,7 +404,7 @@ class Assessed(Record, dict=True):
         main, assessment = self.main or Summary(), self.assessment
         of_doubts = [row for doubt in assessment.doubts for row in doubt.rows]
         rows = [row for row in main.rows if row not in of_doubts]
-        is_said = assessment.verdict is Verdict.OK or any(risk.effect for risk in assessment.risks)
+        is_said = not assessment.risks or any(risk.effect for risk in assessment.risks)
         rows += (replace(row, is_detail=is_said) for row in main.dips)
         if self.worst.world.failed_nodes:
             short = {each.owner for each in self.effects if each.is_short}
@@ -394,8 +416,10 @@ class Assessed(Record, dict=True):
                 Row(Label.AUTOSCALER, f"adds {format_count(added, 'node')} for the new pods")
             )
         rows += (*self.assessment.rows(), *self.of_commands.rows, *self.further.rows, *more)
-        if self.assessment.risks:  # the margin matters only for a change that can be made
+        if assessment.risks or assessment.assumptions:  # these matter more than the margin
             rows = [row.as_detail() if row.label is Label.ROOM else row for row in rows]
+        if self.depends_on_times:
+            rows.append(OTHER_TIMES)
         if self.is_one_of_many:
             rows.append(ONE_ORDER)
         return within_card(rows, keep=[Label.PREEMPTION])

@@ -16,7 +16,8 @@ from kschedx.base.record import Record
 from kschedx.base.words import agree, few_names, format_count
 from kschedx.cluster.budgets import BudgetIndex, format_budget_limit, health, never_allows
 from kschedx.cluster.ownership import Owner, is_one_per_node, owner_of, replicas_of
-from kschedx.cluster.references import ObjectName
+from kschedx.cluster.references import ObjectIdentity, ObjectName
+from kschedx.cluster.scalers import scaler_of
 from kschedx.deploy.gitops.applying import Applied
 from kschedx.deploy.gitops.targets import CHANGED, SAME, Target, template_pod
 from kschedx.fixes.commands import kschedx
@@ -76,6 +77,11 @@ class _Budget(Record):
         return BUDGET_LIMIT if self.is_subject else at("spec.replicas")
 
     @property
+    def grows_back(self) -> bool:
+        """Whether an autoscaler adds pods that the simulation lacks."""
+        return any(target.item not in self.workloads for target in self.targets)
+
+    @property
     def is_subject(self) -> bool:
         return self.subject == ObjectName.of(self.item)
 
@@ -93,7 +99,11 @@ def blocked_drains(applied: Applied, depth: Depth) -> Iterator[Risk]:
         if never_allows(budget.item.spec, budget.pods):
             origins.append(_never_allowing(budget))
         # The trial of an option simulates no drains, as each takes as long as the trial itself.
-        elif depth.explains and (origin := next(_blocked_nodes(budget, drains), None)):
+        elif (
+            depth.explains
+            and not budget.grows_back
+            and (origin := next(_blocked_nodes(budget, drains), None))
+        ):
             origins += [] if old and earlier.blocked(old, count) else [origin]
     return (Risk.of(RiskCode.BLOCKS_DRAIN, RiskTopic.BLOCKS_DRAIN, origin) for origin in origins)
 
@@ -241,7 +251,7 @@ def _budgets(applied: Applied, suspected: Collection[ObjectName]) -> dict[str, _
         if owner not in targets and owner_of(item.metadata) is None
     ]
     covered: dict[str, list[Object]] = {}
-    for item in items:
+    for item in [_at_minimum(each, applied) for each in items] if applied.has_rolled_out else items:
         if isinstance(item, Pod | Scalable) and replicas_of(item):
             for key in index.of(template_pod(item)):
                 covered.setdefault(key, []).append(item)
@@ -260,6 +270,16 @@ def _budgets(applied: Applied, suspected: Collection[ObjectName]) -> dict[str, _
             subject = name if key in in_manifests else of_manifests[0].shown
             budgets[key] = _Budget(item, subject, tuple(of_manifests), tuple(workloads))
     return budgets
+
+
+def _at_minimum(item: Object, applied: Applied) -> Object:
+    """Return a scaled-down workload with the replicas to which its autoscaler brings it back."""
+    if not (
+        isinstance(item, Scalable) and item.replicas and ObjectName.of(item) in applied.by_name
+    ):
+        return item
+    scaler = scaler_of(ObjectIdentity.of(item), applied.world.snapshot)
+    return item.with_replicas(max(item.replicas, scaler.minimum)) if scaler else item
 
 
 def _is_smaller(target: Target) -> bool:

@@ -20,20 +20,23 @@ from kschedx.deploy.gitops.delivery import (
 )
 from kschedx.deploy.simulated import SimulatedScript
 from kschedx.rows.row import Label, Row
-from kschedx.safety.assessed import Depth
+from kschedx.safety.assessed import Depth, assess_orders
 from kschedx.safety.manifests.concerns import manifest_concerns
 from kschedx.safety.manifests.located import origin_of
+from kschedx.safety.parts import applied_in
 from kschedx.scenarios.summary import Summary
 from kschedx.snapshot.admission.unread_fields import with_unknown_fields
 from kschedx.snapshot.files.manifest import Manifest
 from kschedx.snapshot.files.manifests import Manifests
-from kschedx.snapshot.kinds import BY_TYPE
+from kschedx.snapshot.kinds import BY_TYPE, KUEUE
 from kschedx.snapshot.snapshot import Snapshot, Source
 
 
 def with_deferred(found: Summary, script: SimulatedScript, depth: Depth) -> Summary:
     """Return the summary with the risks, doubts and limits of those objects."""
-    plane, writes = script.scenario.control_plane, script.deferred
+    plane = script.scenario.control_plane
+    queues = {w.name: w for w in script.writes if w.new and BY_TYPE[type(w.new)] in KUEUE}
+    writes = {**queues, **script.deferred}
     change = ManifestChange(_as_manifests(writes), prune=False, writes=writes)
     cluster = _without(writes.values(), script.result.snapshot)
     if all(isinstance(w.item, PodOwner) and w.item.runs_on_schedule for w in writes.values()):
@@ -42,8 +45,10 @@ def with_deferred(found: Summary, script: SimulatedScript, depth: Depth) -> Summ
         started = [job for key, job in cluster.all(Job).items() if job is not first.get(key)]
         cluster = without_pods_of(started, cluster)
     delivery = plan_delivery(change, cluster, plane.server)
-    applied = Applying.of(delivery, plane).simulate()
-    concerns = manifest_concerns(applied, depth, Summary())
+    assessed = assess_orders(Applying.of(delivery, plane), Depth("worst", looks_ahead=False))
+    applied = applied_in(assessed.worst)
+    assert applied is not None
+    concerns = manifest_concerns(applied, depth, assessed.own)
     failing = {origin_of(each).object for each in concerns if each.topic.stops_pods}
     rows = tuple(Row(Label.NOTE, limit) for limit in delivery.limits(failing))
     return replace(Summary.of_concerns((*found.concerns, *concerns)), rows=rows)

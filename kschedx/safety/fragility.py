@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from kschedx.cluster.claims import bound_volumes
+from kschedx.cluster.majority import lacks_majority
 from kschedx.cluster.ownership import workload_kind
 from kschedx.risks.fragility import Fragility
 from kschedx.risks.risk import Risk, RiskCode
-from kschedx.safety.workload_risks import lacks_majority
 from kschedx.scenarios.missing_pods import failure_of
 from kschedx.simulate.effect import BARE_POD, Effect
 from kschedx.simulate.effect_reader import budgets_left_broken, pods_under
@@ -21,7 +21,11 @@ def fragility_of(risk: Risk, world: World) -> Fragility:
     effect = risk.effect
     if risk.code is RiskCode.LOSS:
         return _of_loss(effect, world) if effect else Fragility.STAYS_DOWN
-    if effect is None or risk.code not in (RiskCode.OUTAGE, RiskCode.PREEMPTION):
+    if effect is None or risk.code not in (
+        RiskCode.OUTAGE,
+        RiskCode.NO_MAJORITY,
+        RiskCode.PREEMPTION,
+    ):
         return Fragility.OTHER
     if not effect.goes_down or workload_kind(effect.owner.kind).runs_to_completion:
         return Fragility.DIPS

@@ -21,12 +21,13 @@ def look_ahead(assessed: Assessed) -> Summary:
     found: list[Concern] = [*lost_traffic(assessed.before, run.world)]
     if run.world.subjects or any(written_budgets(assessed.before, run.world.snapshot)):
         from kschedx.deploy.gitops.applying import Applied
-        from kschedx.safety.written import concerns_in_written, wrong_units
+        from kschedx.safety.written import concerns_in_written, unstartable_templates
 
         applied = Applied.after_run(run.result, run.scenario.control_plane, assessed.before)
         unfinished = (owner for owner, each in rollouts_in(run).items() if not each.complete)
         stuck = {ObjectName(*owner) for owner in (*unfinished, *restarts.failing)}
-        found += *concerns_in_written(applied, assessed.depth, stuck), *wrong_units(applied)
+        found += concerns_in_written(applied, assessed.depth, stuck)
+        found += unstartable_templates(applied, assessed.depth)
     return Summary.of_concerns(found)
 
 

@@ -6,6 +6,7 @@ from typing import TypeVar
 from kschedx.api.meta import Object
 from kschedx.api.storage import PersistentVolume, PersistentVolumeClaim
 from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.base.words import agree, join_names, noun_and_names
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
@@ -40,12 +41,13 @@ def lost_data(before: Snapshot, world: World) -> Iterator[Risk]:
         risk = Risk(
             RiskCode.DATA_LOSS, None, f"the {names} would be deleted", _fate(claims, before)
         )
+        risk = replace(risk, others=tuple(map(ObjectName.of, claims)))
         for origin in _origins(claims, before, world):
             yield risk.caused_by(RiskTopic.DELETED_CLAIM, origin)
     volumes = _deleted(PersistentVolume, before, world.snapshot)
-    if used := [each.name for each in volumes if each.spec.claim_ref]:
-        clause = f"the {noun_and_names('volume', used)} would be deleted"
-        yield Risk(RiskCode.DATA_LOSS, None, clause)
+    if used := [each for each in volumes if each.spec.claim_ref]:
+        clause = f"the {noun_and_names('volume', [each.name for each in used])} would be deleted"
+        yield Risk(RiskCode.DATA_LOSS, None, clause, others=tuple(map(ObjectName.of, used)))
 
 
 def _deleted(kind: type[T], before: Snapshot, after: Snapshot) -> Iterator[T]:
@@ -105,7 +107,7 @@ def _fate(claims: Sequence[PersistentVolumeClaim], cluster: Snapshot) -> str:
     volumes = [cluster.get(PersistentVolume, claim.spec.volume_name) for claim in claims]
     policies = {volume and volume.spec.persistent_volume_reclaim_policy for volume in volumes}
     if "Delete" in policies and not cluster.assumed_nodes:
-        return "the data would be deleted too"
+        return "the volume and its data would be deleted too, as its reclaim policy is Delete"
     if policies == {"Retain"} and not cluster.assumed_nodes:
         return "the data would stay in a released volume, which a new claim does not get"
-    return "the data may be deleted too"
+    return "the volume and its data may be deleted too"

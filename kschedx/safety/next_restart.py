@@ -13,7 +13,7 @@ from kschedx.api.node import Node, Taint
 from kschedx.api.pod import Pod
 from kschedx.api.policy import LimitRange, ResourceQuota
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
-from kschedx.api.storage import PersistentVolumeClaim
+from kschedx.api.storage import CSINode, PersistentVolume, PersistentVolumeClaim
 from kschedx.api.workloads.job import CronJob
 from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.base.record import Record, cached_property, replace
@@ -21,17 +21,20 @@ from kschedx.base.words import few_names
 from kschedx.base.work import Units, charge, stop_if_out_of_work
 from kschedx.cluster.claims import affinity_of, bound_volumes, named_claims
 from kschedx.cluster.named_objects import NO_SERVICE_ACCOUNT, names_in
-from kschedx.cluster.ownership import Owner, workload_kind
+from kschedx.cluster.ownership import Owner, templates_of, workload_kind
 from kschedx.cluster.pod_creation import CreationRefusal, refusals
+from kschedx.cluster.pod_starts import PodStart
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import quota_refusals
 from kschedx.cluster.references import ObjectName
+from kschedx.cluster.required_objects import worst_lack
+from kschedx.cluster.start_obstacles import StartObstacle
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.causes.simulation import CannotStart
 from kschedx.engine.scheduler import Ability
 from kschedx.explain.evidence import Evidence, plain_evidence
-from kschedx.risks.risk import Doubt, Risk, RiskCode
+from kschedx.risks.risk import Doubt, DoubtCode, Risk, RiskCode
 from kschedx.rows.refusals import refusal_reason, refusal_rows
+from kschedx.safety.failed_starts import doubt_code
 from kschedx.safety.workload_risks import weight_of
 from kschedx.scenarios.pending_pod import pending_summary, with_autoscaler
 from kschedx.scenarios.summary import Summary
@@ -45,8 +48,8 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.other_pods import may_get
 from kschedx.simulate.world import World
 from kschedx.snapshot.admission.pod_security import SecurityLevel, traits_of
-from kschedx.snapshot.admission.requirements import CONFIG_KINDS, Lack, lack_of, requirements_of
-from kschedx.snapshot.snapshot import Snapshot
+from kschedx.snapshot.admission.requirements import CONFIG_KINDS, requirements_of
+from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _OF_NAMESPACE: Final = (LimitRange, Namespace, ResourceQuota, ServiceAccount)
 _MAX_EXPLAINED: Final = 3
@@ -158,8 +161,14 @@ class Restart(Record, dict=True):
         return self.scale_ups.adds_node(self.old, pod.pod)
 
     @cached_property
-    def lack(self) -> Lack | None:
-        return lack_of(self.source, self.world.snapshot)
+    def lack(self) -> StartObstacle | None:
+        """The worst obstacle to its start. A template that is not rolled out may have a new one."""
+        item, world = self.source, self.world
+        stored = world.initial.snapshot.get(type(item), key_of(item))
+        if stored is not None and templates_of(stored) != templates_of(item):
+            start = PodStart(item, self.pod.pod.spec, stored, world.snapshot)
+            return next(iter(start.obstacles()), None)
+        return worst_lack(item, world.snapshot)
 
     @property
     def fails(self) -> bool:
@@ -179,7 +188,7 @@ class Restart(Record, dict=True):
             rows = tuple(refusal_rows(self.refusal))
             return Summary(refusal_reason(self.refusal), rows, symptom="a new pod would be refused")
         if self.lack and self.lack.is_certain:
-            return Summary(CannotStart.NEEDS_OBJECT.of(self.lack))
+            return Summary(self.lack.clause)
         return replace(pending_summary(self.evidence(), ""), symptom="a new pod would stay Pending")
 
 
@@ -230,8 +239,8 @@ class NextRestarts(Record, dict=True):
             yield replace(risk, effect=effect, note="cannot restart", weight=weights[effect.owner])
         snapshot = self.world.snapshot
         for item in snapshot.all(CronJob).values() if snapshot.rewritten else ():
-            if (lack := lack_of(item, snapshot)) and lack.is_certain:
-                name, cause = ObjectName.of(item), CannotStart.NEEDS_OBJECT.of(lack)
+            if (lack := worst_lack(item, snapshot)) and lack.is_certain:
+                name, cause = ObjectName.of(item), lack.clause
                 yield Risk(
                     RiskCode.NO_RESTART,
                     name,
@@ -246,18 +255,20 @@ class NextRestarts(Record, dict=True):
 
     def doubts(self) -> Iterator[Doubt]:
         """Yield one doubt for all workloads whose restart is unknown for the same reason."""
-        names: dict[str, dict[str, None]] = {}
+        names: dict[tuple[str, DoubtCode], dict[ObjectName, None]] = {}
         for owner, restart in self._restarts:
-            if owner not in self.failing and (why := self._why_unknown(owner, restart)):
-                names.setdefault(why, {})[str(owner)] = None
-        for why, owners in names.items():
-            message = f"{few_names(list(owners))} may be unable to start a new pod: {why}"
-            yield Doubt(message, is_about_outcome=False)
+            is_said = owner in self.failing or owner in self.world.starts.doubts
+            if not is_said and (why := self._why_unknown(owner, restart)):
+                code = doubt_code(restart.lack) if restart.lack else DoubtCode.NOT_READ
+                names.setdefault((why, code), {})[ObjectName(*owner)] = None
+        for (why, code), owners in names.items():
+            message = f"{few_names(list(map(str, owners)))} may be unable to start a new pod: {why}"
+            yield Doubt(message, is_about_outcome=False, code=code, objects=tuple(owners))
 
     def _why_unknown(self, owner: Owner, restart: Restart) -> str:
         now, item, namespace = self.world.snapshot, restart.source, owner.namespace
         if restart.lack:
-            return f"the change may remove {restart.lack}"
+            return restart.lack.clause
         taken = self._taken_kinds.get(namespace, set())
         if not taken.isdisjoint(CONFIG_KINDS) and requirements_of(item, now) is None:
             return "the input lacks the names of the required ConfigMaps and Secrets"
@@ -322,6 +333,16 @@ class NextRestarts(Record, dict=True):
             claim = world.snapshot.get(PersistentVolumeClaim, key)
             if claim is not None and claim.metadata.deletion_timestamp:
                 yield from (p for p in pods.in_namespace(claim.namespace) if key in _claim_keys(p))
+        for name in self._changed(PersistentVolume):
+            volume = self.before.get(PersistentVolume, name)
+            if volume and (user := volume.spec.claim_ref):
+                key = f"{user.namespace}/{user.name}"
+                yield from (p for p in pods.in_namespace(user.namespace) if key in _claim_keys(p))
+        if drivers := self._changed(CSINode):
+            yield from filter(_claim_keys, pods.on_nodes(set(drivers)))
+        if any(self.before.get(Namespace, name) for name in self._changed(Namespace)):
+            selecting = (key for key, pod in pods.objects().items() if _selects_namespaces(pod))
+            yield from map(pods.__getitem__, selecting)
         yield from self._with_other_templates()
 
     def _with_other_templates(self) -> Iterator[LivePod]:
@@ -375,6 +396,12 @@ class NextRestarts(Record, dict=True):
                     labels, taints, old.status.allocatable != new.status.allocatable
                 )
         return changes
+
+
+def _selects_namespaces(pod: Pod) -> bool:
+    both = pod.spec.affinity
+    sides = filter(None, (both.pod_affinity, both.pod_anti_affinity)) if both else ()
+    return any(term.namespace_selector for side in sides for term in side.required)
 
 
 def _claim_keys(live: LivePod) -> tuple[str, ...]:

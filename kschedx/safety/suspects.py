@@ -16,6 +16,7 @@ from kschedx.api.validation import Fault, InvalidField
 from kschedx.cluster.claims import named_claims
 from kschedx.cluster.pod_creation import CreationRefusal, ResourceRefusal
 from kschedx.cluster.references import ObjectName
+from kschedx.cluster.start_obstacles import StartObstacle
 from kschedx.engine.causes import claims, neighbours, placement, room
 from kschedx.explain.diagnoses.diagnosis import Diagnosis
 from kschedx.explain.diagnoses.nodes.taints import near_tolerations
@@ -101,6 +102,24 @@ def of_container(name: str, resource: str, side: str) -> Iterator[Suspect]:
     for key in (side, "limits"):  # a limit is also the default of its request
         for group in ("containers", "initContainers"):
             yield in_pod(group, Where(("name",), name), "resources", key, resource)
+
+
+def of_obstacle(obstacle: StartObstacle) -> tuple[Suspect, ...]:
+    """Return the field that keeps a pod from starting."""
+    if wanted := obstacle.requirement:
+        word = wanted.kind[0].lower() + wanted.kind[1:]
+        named, last = Where(("name",), wanted.name), "key" if wanted.key else "name"
+        of_key = (Where(("key",), wanted.key),) if wanted.key else ()
+        in_volume = "secretName" if word == "secret" else "name"
+        return (
+            in_pod("containers", "env", "valueFrom", f"{word}KeyRef", named, *of_key, last),
+            in_pod("containers", "envFrom", f"{word}Ref", named, "name"),
+            in_pod("volumes", word, Where((in_volume,), wanted.name), in_volume),
+        )
+    if not obstacle.container:
+        return (in_pod(*obstacle.path), in_pod(obstacle.path[0])) if obstacle.path else ()
+    which = Where(("name",), obstacle.container)
+    return tuple(in_pod(key, which, *obstacle.path) for key in ("containers", "initContainers"))
 
 
 def claim_name(claim: str) -> Iterator[Suspect]:

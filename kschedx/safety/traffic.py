@@ -7,7 +7,7 @@ from kschedx.api.pod import Pod
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.webhooks import selects
 from kschedx.risks.origin import RiskOrigin
-from kschedx.risks.risk import Doubt
+from kschedx.risks.risk import Doubt, DoubtCode
 from kschedx.safety import suspects
 from kschedx.simulate.world import World
 from kschedx.snapshot.snapshot import Snapshot
@@ -29,4 +29,4 @@ def lost_traffic(before: Snapshot, world: World, coming: Sequence[Pod] = ()) -> 
             origin = RiskOrigin(
                 name, clause, suspects=suspects.at("spec.selector"), about="traffic"
             )
-            yield Doubt.of(origin, is_about_outcome=False)
+            yield Doubt.of(origin, DoubtCode.TRAFFIC, is_about_outcome=False)

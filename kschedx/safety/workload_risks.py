@@ -9,6 +9,7 @@ from kschedx.base.words import agree, few_names, format_count, format_range
 from kschedx.cluster.claims import named_claims
 from kschedx.cluster.clock import format_rounded
 from kschedx.cluster.daemon_pods import target_node_of
+from kschedx.cluster.majority import lacks_majority
 from kschedx.cluster.ownership import Owner, workload_kind
 from kschedx.risks.risk import Risk, RiskCode, would
 from kschedx.rows.effects import workload_name
@@ -19,7 +20,6 @@ from kschedx.simulate.events import Disruption
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
-_MIN_PODS_OF_QUORUM: Final = 3
 _ASKED_FOR: Final = {Disruption.EVICTED, Disruption.DELETED, Disruption.TAINTED}
 """The ways in which the user stops a pod on purpose."""
 
@@ -43,12 +43,6 @@ def weight_of(pods: Sequence[LivePod]) -> tuple[int, int]:
     return (pods[0].view.priority, bool(named_claims(pods[0].pod.spec))) if pods else (0, False)
 
 
-def lacks_majority(item: Workload | None, ready: int, before: int) -> bool:
-    """Return whether a StatefulSet that may need a quorum keeps some pods, but too few for one."""
-    has_members = item is not None and item.has_ordinals and before >= _MIN_PODS_OF_QUORUM
-    return has_members and 0 < 2 * ready <= before
-
-
 class _Touched(Record, dict=True):
     """One workload that a change touches."""
 
@@ -68,6 +62,9 @@ class _Touched(Record, dict=True):
             yield self._below_budget()
         elif Disruption.PREEMPTED in effect.disruptions and not is_lost:
             yield self._preemption()
+        is_said = is_lost or effect.goes_down or effect.broken_budgets or self._is_mostly_removed
+        if self._loses_majority and not is_said:
+            yield self._no_majority()
         yield from self._removal()
 
     @cached_property
@@ -151,13 +148,29 @@ class _Touched(Record, dict=True):
         if 0 < effect.evicted.min < effect.evicted.max:
             pods = f"up to {pods}"
         time = f" {self._duration(effect.dip_seconds)}" if effect.dips else ""
-        note = self._with_quorum("preempted")
         return self._risk(
             RiskCode.PREEMPTION,
             f"lose {pods}{time}",
-            note,
+            "preempted",
             self._preemptor,
             is_certain=effect.evicted.min > 0,
+        )
+
+    @property
+    def _loses_majority(self) -> bool:
+        members, effect = len(self._pods), self.effect
+        had_one = 2 * effect.before > members
+        return had_one and lacks_majority(self._item, effect.lowest.min, members)
+
+    def _no_majority(self) -> Risk:
+        effect, members = self.effect, len(self._pods)
+        time = self._duration(effect.dip_seconds)
+        return self._risk(
+            RiskCode.NO_MAJORITY,
+            f"have only {effect.lowest.min} of its {members} pods Ready {time}",
+            "no majority",
+            "that stops an app which needs a majority of them",
+            is_certain=2 * effect.lowest.max <= members,
         )
 
     @property

@@ -4,19 +4,19 @@ from collections.abc import Collection, Iterator
 
 from kschedx.api.meta import Object
 from kschedx.api.quantity import MEMORY, milli
-from kschedx.cluster.mutations.mutation import containers_of
+from kschedx.base.record import replace
 from kschedx.cluster.ownership import template_of, templates_of
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.gitops.applying import Applied
+from kschedx.deploy.gitops.targets import SAME
 from kschedx.ecosystem.kubelet import meant_memory
-from kschedx.fixes.diffs import field_diff
 from kschedx.risks.origin import RiskOrigin
-from kschedx.risks.risk import Concern, Risk, RiskCode, RiskTopic
-from kschedx.safety import suspects
-from kschedx.safety.advice import manual_fixes
+from kschedx.risks.risk import Concern, Doubt, Risk, RiskCode, RiskTopic
 from kschedx.safety.assessed import Depth
 from kschedx.safety.assessed_rollout import OptionSearch
 from kschedx.safety.blocked_drains import blocked_drains
+from kschedx.safety.failed_starts import start_concern
+from kschedx.safety.left_claims import left_claims
 from kschedx.safety.next_rollout import NextRollouts
 
 
@@ -32,6 +32,7 @@ def concerns_in_written(
     """
     yield from NextRollouts(applied, depth, search).concerns(stuck)
     yield from blocked_drains(applied, depth)
+    yield from left_claims(applied)
     for target in applied.targets:
         name = target.shown
         for amount in sorted(_tiny_memory(target.item) - _tiny_memory(target.before)):
@@ -50,28 +51,13 @@ def _tiny_memory(item: Object | None) -> set[str]:
     return {each for each in amounts if each.endswith("m") and milli(each) < milli("1Mi")}
 
 
-def wrong_units(applied: Applied) -> Iterator[Risk]:
-    """Yield the containers whose memory limit is a few bytes."""
-    for target in applied.targets:
-        containers = (
-            c for template in templates_of(target.item) for c in containers_of(template.spec)
-        )
-        for container in containers:
-            name, limit = container.name, str(container.resources.limits.get(MEMORY))
-            if meant := meant_memory(limit):
-                origin = RiskOrigin(
-                    target.shown,
-                    f"container {name} of {target.shown} could not start",
-                    f"its memory limit is {limit}, and {meant.explanation}",
-                    fixes=manual_fixes(
-                        f"Write {meant.amount}, if that was meant",
-                        "the container can start",
-                        diff=field_diff(
-                            f"container {name}", "resources.limits.memory", limit, meant.amount
-                        ),
-                    ),
-                    suspects=tuple(suspects.of_container(name, MEMORY, "limits")),
-                    about=name,
-                    correction=((MEMORY, meant.amount),),
-                )
-                yield Risk.of(RiskCode.STUCK, RiskTopic.CANNOT_START, origin)
+def unstartable_templates(applied: Applied, depth: Depth) -> Iterator[Concern]:
+    """Yield what certainly keeps the pods of a written template from starting, or else a doubt."""
+    for name, found in applied.start_obstacles.items():
+        target = applied.by_name[name]
+        is_old = target.before and templates_of(target.before) == templates_of(target.item)
+        if depth.as_it_stands or target.change != SAME or not is_old:
+            for obstacle in [each for each in found if each.is_certain] or found[:1]:
+                concern = start_concern(name, obstacle)
+                is_doubt = isinstance(concern, Doubt)
+                yield replace(concern, is_about_outcome=False) if is_doubt else concern

@@ -37,7 +37,7 @@ def why_missing(world: World, owner: Owner, new_pod: str = "") -> Summary:
         )
     for live in (live for live in pods if not live.ready and not world.initial.has(live)):
         if obstacle := world.cannot_start.get(live.uid):
-            return Summary(obstacle[1], symptom=f"{name(live)} cannot start")
+            return Summary(obstacle.clause, symptom=f"{name(live)} {obstacle.predicate}")
         if held := world.attachments.elsewhere(live.pod, world.snapshot):
             why = held[0].sentence(live.pod.namespace)
             return Summary(why, symptom=f"{name(live)} cannot start")

@@ -9,7 +9,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.fixes.edits.edit import Wording
 from kschedx.fixes.harm_rows import eviction_rows, rows_beside_table
 from kschedx.risks.assessment import Assessment
-from kschedx.risks.risk import Concern, Doubt, Risk, RiskCode
+from kschedx.risks.risk import Concern, Doubt, DoubtCode, Risk, RiskCode
 from kschedx.rows.row import Label, Row
 from kschedx.scenarios.pods import name_pods
 from kschedx.simulate.events import SimulationEvent
@@ -126,7 +126,9 @@ def side_effect(clause: str, workload: ObjectName | None = None) -> Risk:
     return Risk(RiskCode.SIDE_EFFECT, workload, clause)
 
 
-UNREAD_BUDGETS: Final = Doubt("no PodDisruptionBudgets were read: if there is none, add --complete")
+UNREAD_BUDGETS: Final = Doubt(
+    "no PodDisruptionBudgets were read: if there is none, add --complete", code=DoubtCode.NOT_READ
+)
 
 
 ONE_ORDER: Final = Row(

@@ -108,6 +108,11 @@ class Effect(Record):
         suffers = self.is_short or self.goes_down or bool(self.broken_budgets)
         return suffers and not self.is_routine
 
+    def without_recovery(self, why: str) -> Effect:
+        """Return the effect if it is not known whether the workload's new pods become Ready."""
+        after = Range(self.lowest.min, self.after.max)
+        return replace(self, after=after, not_checked=why, down_seconds=0, dip_seconds=0)
+
     def untouched(self) -> Effect:
         """Return the effect in an order of events that spares the workload."""
         same = Range.of(self.before)

@@ -104,7 +104,7 @@ class EffectReader(Record, dict=True):
             returning = unplaced - min(unplaced, self._copies_without_node[owner])
             after, unplaced = min(before, after + returning), unplaced - returning
         doubt = self._why_unknown(owner, stopped, last) if stopped else ""
-        return Effect(
+        effect = Effect(
             ObjectName(*owner) if owner in self.subjects else name_of(owner, first, self.before),
             owner,
             wanted,
@@ -120,6 +120,8 @@ class EffectReader(Record, dict=True):
             down_seconds=_seconds_below(min(before, 1), counts),
             dip_seconds=_seconds_below(min(before, wanted), counts),
         )
+        obstacle = world.starts.doubts.get(owner)
+        return effect.without_recovery(obstacle.clause) if obstacle and effect.dips else effect
 
     def _wanted(self, owner: Owner, first: Sequence[LivePod]) -> int:
         if owner in self.world.store.workloads:

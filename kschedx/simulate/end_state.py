@@ -173,7 +173,7 @@ class EndState(Record, dict=True):
 
     def _why_not_started(self, live: LivePod) -> str:
         if obstacle := self.world.cannot_start.get(live.uid):
-            return obstacle[1]
+            return obstacle.clause
         volumes = self.world.attachments.elsewhere(live.pod, self.world.snapshot)
         return volumes[0].sentence(live.pod.namespace) if volumes else ""
 

@@ -78,6 +78,11 @@ class InitialState(Record, dict=True):
         return {}
 
     @cached_property
+    def start_delays(self) -> dict[Hashable, int]:
+        """The cache of `Starts.delay_of`."""
+        return {}
+
+    @cached_property
     def starting_or_stopping(self) -> tuple[LivePod, ...]:
         """Pods that a kubelet may be starting or stopping."""
         return tuple(live for live in self.store.pods.unsettled() if live.node and not live.stuck)

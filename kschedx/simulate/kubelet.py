@@ -14,6 +14,7 @@ from kschedx.cluster.host_ports import ports_overlap
 from kschedx.cluster.needs import Need, NeedKind
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import RequiredNodeAffinity, untolerated_taints
+from kschedx.cluster.start_obstacles import StartObstacle
 from kschedx.engine.causes.simulation import CannotStart, KubeletRejects
 from kschedx.simulate.actors import Failure
 from kschedx.simulate.controllers.persistent_volumes import provisioners_of
@@ -22,7 +23,6 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.stopped_actors import remaining_failure
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.simulate.world import World
-from kschedx.snapshot.admission.requirements import lack_of
 
 MAX_FREED_SLOTS: Final = 32
 """Maximum number of entries in `World.freed`."""
@@ -84,13 +84,12 @@ def stays_unready(world: World, live: LivePod) -> bool:
 
 def start(world: World, live: LivePod) -> None:
     """Start the containers, unless its node, a provisioner or a volume in use prevents that."""
-    if obstacle := _obstacle(world, live):
-        world.cannot_start[live.uid] = obstacle
-        world.record("cannot-start", live, sentence=obstacle[1])
+    if _is_stopped(world, live):
         return
     missing = world.attachments.attach(live.pod, world.snapshot)
     if not missing:
-        world.event_queue.add(world.now + world.timing.start_seconds, STARTED, live.key, live.uid)
+        seconds = world.timing.start_seconds + world.starts.delay_of(live)
+        world.event_queue.add(world.now + seconds, STARTED, live.key, live.uid)
         return
     sentence = missing[0].sentence(live.pod.namespace)
     world.record("volume-in-use", live, sentence=sentence)
@@ -100,26 +99,33 @@ def start(world: World, live: LivePod) -> None:
 
 def retry_starts(world: World, need: NeedKind = NeedKind.OBJECT) -> None:
     """Try again to start the pods that lack this, by default a ConfigMap or a Secret."""
-    lacking = {uid: why for uid, why in world.cannot_start.items() if why[0] is need}
+    lacking = {uid: why for uid, why in world.cannot_start.items() if why.need is need}
+    world.starts.drop_settled_doubts(world.snapshot)
     for live in list(world.store.pods.unsettled()) if lacking else ():
         if live.active and live.uid in lacking and _obstacle(world, live) != lacking[live.uid]:
             del world.cannot_start[live.uid]
             start(world, live)
 
 
-def _obstacle(world: World, live: LivePod) -> tuple[NeedKind, str] | None:
-    """Return what the pod never gets in this cluster, with a clause on why; None if it starts."""
+def _is_stopped(world: World, live: LivePod) -> bool:
+    if obstacle := _obstacle(world, live):
+        world.cannot_start[live.uid] = obstacle
+        world.record("cannot-start", live, sentence=obstacle.clause)
+    return obstacle is not None
+
+
+def _obstacle(world: World, live: LivePod) -> StartObstacle | None:
+    """Return what keeps the pod from starting in this cluster; None if it starts."""
     if world.is_dead(live.node):
-        return NeedKind.NODE, world.initial.why_dead(live.node)
-    if world.cluster.nodes[live.node].node.lacks_network and not live.pod.spec.host_network:
-        return NeedKind.NETWORK, CannotStart.NO_NETWORK.of(live.node)
-    if world.snapshot.rewritten and (lack := lack_of(world.store.source_of(live), world.snapshot)):
-        if lack.is_certain:
-            return NeedKind.OBJECT, CannotStart.NEEDS_OBJECT.of(lack)
-        world.doubt(live, CannotStart.MAY_NEED_OBJECT.of(lack))
+        return StartObstacle(world.initial.why_dead(live.node), NeedKind.NODE)
+    node = world.cluster.nodes[live.node].node
+    if node.lacks_network and not live.pod.spec.host_network:
+        return StartObstacle(CannotStart.NO_NETWORK.of(live.node), NeedKind.NETWORK)
+    if obstacle := world.starts.obstacle_of(live, node, world.snapshot):
+        return obstacle
     for kind, failure, why in _failures(world, live):
         if failure.is_certain:
-            return kind, why
+            return StartObstacle(why, kind)
         world.doubt(live, why)
     return None
 
@@ -159,6 +165,9 @@ def handle_event(world: World, code: str, key: str, uid: str) -> None:
     if code == ATTACHED and live.active and not live.ready:
         start(world, live)
     elif code == STARTED and live.active and not live.ready:
+        # What the change has deleted meanwhile may have gone before the kubelet needed it.
+        if world.starts.has_changed(world.snapshot) and _is_stopped(world, live):
+            return
         world.make_ready(live)
         retry_starts(world, NeedKind.VOLUME)  # the pod may be a provisioner
     elif code == STOPPED and not live.terminal:

@@ -37,6 +37,10 @@ class Scenario(Record):
         """Return the scenario that writes what a function makes of one of its workloads."""
         raise NotImplementedError
 
+    def with_other_times(self) -> Self | None:
+        """Return it with `Timing.less_favourable`; None if no step of it goes by the clock."""
+        return None
+
     def whole(self, part: Simulated) -> Simulated:
         """Return the run of the whole change that a run of this scenario is a part of."""
         return part

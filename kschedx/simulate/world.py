@@ -23,11 +23,11 @@ from kschedx.cluster.attachments import holds_volumes
 from kschedx.cluster.budgets import BudgetIndex
 from kschedx.cluster.clock import Seconds, Timing
 from kschedx.cluster.device_claims import release_devices, with_claims
-from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.ownership import Owner, is_one_per_node
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.pod_view import PodView
 from kschedx.cluster.quotas import QuotaRefusal
+from kschedx.cluster.start_obstacles import StartObstacle
 from kschedx.cluster.views import ClusterView
 from kschedx.engine.queue import PodChangeKind, PodEvent
 from kschedx.simulate.admission import SimulatedAdmission
@@ -51,6 +51,7 @@ from kschedx.simulate.held_pods import why_held_is_unknown
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.orders import RACING_KINDS, Choices, Race
 from kschedx.simulate.scheduler_cache import SchedulerCache
+from kschedx.simulate.starts import Starts
 from kschedx.simulate.unready_pods import Recovery
 from kschedx.simulate.webhook_endpoints import WebhookEndpoints
 from kschedx.snapshot.snapshot import Snapshot
@@ -202,8 +203,9 @@ class World:
         self.subjects: set[Owner] = set()
         """The workloads that are changed on purpose. A script adds to them as it goes."""
         self.recovery = Recovery.BY_RESTART
-        self.cannot_start: dict[str, tuple[NeedKind, str]] = {}
-        """What the pods lack that have a node and never start, with a clause on why, by uid."""
+        self.cannot_start: dict[str, StartObstacle] = {}
+        """What stops the pods that have a node and never become Ready, by uid."""
+        self.starts = Starts(initial, self.store)
         self.keeps_waiting = False
         """Whether a controller's `outside_wait` lasts. By default it ends at once."""
         self.arrivals: dict[str, Pod] = {}

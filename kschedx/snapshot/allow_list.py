@@ -302,7 +302,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
         ArgoRolloutSpec.restart_at ArgoRolloutStatus.restarted_at PauseCondition.start_time
         Event.event_time Event.last_timestamp EventSeries.last_observed_time
         ObjectMeta.deletion_timestamp PodCondition.last_transition_time
-        PodGroupCondition.last_transition_time PodStatus.start_time
+        JobStatus.start_time PodGroupCondition.last_transition_time PodStatus.start_time
         NodeCondition.last_heartbeat_time
         NodePoolCondition.last_transition_time
         NodeCondition.last_transition_time WorkloadCondition.last_transition_time
@@ -360,7 +360,7 @@ _FIELDS: Final[Mapping[Text, str]] = {
         TopologySpreadConstraint.node_taints_policy TopologySpreadConstraint.when_unsatisfiable
         VolcanoJobState.phase VolumeMount.bind_mount_options Waiting.reason WorkloadCondition.reason
         WorkloadCondition.status WorkloadCondition.type
-        FailureCondition.type FailureRule.action JobSpec.pod_replacement_policy
+        ExitCodes.operator FailureCondition.type FailureRule.action JobSpec.pod_replacement_policy
         CronJobSpec.concurrency_policy GenericStatus.phase Terminated.reason
         AdmissionCheckState.state AdmissionScope.admission_mode BorrowWithinCohort.policy
         ClusterQueuePreemption.reclaim_within_cohort ClusterQueuePreemption.within_cluster_queue

@@ -131,10 +131,12 @@ class Contents(Record):
     """What a simulated change has left of an object that is never read, such as a Secret."""
 
     exists: bool = True
-    keys: Mapping[str, bool] = field(default_factory=dict)
+    keys: dict[str, bool] = field(default_factory=dict)
     """The keys that the change has written, with True, or removed."""
     others: bool | None = True
     """Whether the object keeps its other keys; None if that is not known."""
+    is_assumed: bool = False
+    """Whether an operator makes it, with whatever keys the pods need."""
 
     @property
     def may_lack_any(self) -> bool:
@@ -191,6 +193,8 @@ class Snapshot(Record):
     """Whether the limit of one request has cut off some of the cluster's Warnings."""
     other_config_maps: frozenset[str] = frozenset()
     """The keys of the ConfigMaps in the files whose data is not read. They are not saved."""
+    may_gain_objects: frozenset[str] = frozenset()
+    """The namespaces in which a change starts a Job or an operator, which may make Secrets."""
     rewritten: Mapping[tuple[str, str, str], Contents] = field(default_factory=dict)
     """The unread objects that a simulated change has written, by kind, namespace and name.
 
@@ -270,6 +274,11 @@ class Snapshot(Record):
         """Return an object of a kind that has no type, if the input shows it."""
         without_namespace = self.unread_objects.get((kind, "", name))  # as a custom kind may be
         return decoded(self.unread_objects.get((kind, namespace, name), without_namespace))
+
+    def has_listed(self, kind: str, namespace: str) -> bool:
+        """Return whether a dump has all objects of a kind without a type in a namespace."""
+        places = {its_namespace for its, its_namespace, _ in self.unread_objects if its == kind}
+        return namespace in places or (self.complete and bool(places))
 
     def has_all_fields(self, item: Object) -> bool:
         """Return whether `original` has the object, and so more than scheduling reads."""

@@ -57,8 +57,8 @@ def changed(item, **spec):
         ("pg:18-3.6-trixie", "CloudNativePG stops all instances at once"),
         ("pg:16.9", "CloudNativePG refuses a lower major version"),
         ("pg:17.1", "would complete"),
-        ("registry.example:5000/pg:17.4@sha256:18ab", "would complete"),
-        ("registry.example:5000/pg@sha256:17ab", "CloudNativePG needs the version"),
+        (f"registry.example:5000/pg:17.4@sha256:{'18ab' * 16}", "would complete"),
+        (f"registry.example:5000/pg@sha256:{'17ab' * 16}", "CloudNativePG needs the version"),
         ("pg:latest", "CloudNativePG needs the version"),
     ],
 )

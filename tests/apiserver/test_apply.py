@@ -18,6 +18,7 @@ from kschedx.apiserver.apply import Method
 from kschedx.apiserver.named import Named
 from kschedx.apiserver.server import Server
 from kschedx.base.record import replace
+from kschedx.snapshot.admission.unread_fields import OF_WRITTEN_TEMPLATES
 from kschedx.snapshot.files.builder import SnapshotBuilder
 from kschedx.snapshot.files.decode import read_document
 from kschedx.snapshot.files.load import apply_server_defaults
@@ -50,7 +51,8 @@ def spec_of(item: Any) -> Any:
 def _stored(value: dict[str, Any]) -> dict[str, Any]:
     for name in {"requests", "limits"} & value.keys():
         value[name] = {key: canonical(quantity) for key, quantity in value[name].items()}
-    return {k: part for k, part in value.items() if part != {} and k != CHANGED_FIELDS}
+    own = CHANGED_FIELDS, *OF_WRITTEN_TEMPLATES
+    return {k: part for k, part in value.items() if part != {} and k not in own}
 
 
 @pytest.mark.sampled

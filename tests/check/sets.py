@@ -10,6 +10,7 @@ from typing import Any
 from kschedx.answers.check import check
 from kschedx.answers.setup import set_up
 from kschedx.api.release import Release
+from kschedx.base.record import replace
 from kschedx.check.findings import Finding
 from kschedx.check.settings import CheckSettings
 from kschedx.deploy.gitops.delivery import ManifestChange
@@ -126,7 +127,11 @@ def report(
     accepted: list[Finding] | None = None,
 ) -> CheckReport:
     setup = set_up(stated=snapshot.version)
-    return check(snapshot, ManifestChange(new, base), setup, settings, accepted or ())
+    whole = check(snapshot, ManifestChange(new, base), setup, settings, accepted or ())
+    # These clusters lack variables and commands. tests/safety/test_assumptions.py is about that.
+    return replace(
+        whole, findings=tuple(f for f in whole.findings if f.about != "possible rollout")
+    )
 
 
 class Mentions:

@@ -75,7 +75,8 @@ WRONG: dict[str, tuple[Any, str]] = {
     ),
     "an unknown threshold": (
         {"check": {"failOn": "note"}},
-        "f: check.failOn is 'note', not one of error, warning, not-checked, never, harm, risk",
+        "f: check.failOn is 'note', not one of error, warning, not-checked, never, harm, "
+        "unsafe, risk",
     ),
     "a text for a list": (
         {"check": {"disable": "preempts"}},

@@ -46,6 +46,7 @@ SCREENS = {
     "rollouts": "simulate-upgrade --all -f example:upgrade",
     "simulate-upgrade": "simulate-upgrade sts/db -f example:upgrade",
     "margin": "simulate-upgrade deploy/web --replicas 3 -f example:upgrade",
+    "new-image": "simulate-upgrade deploy/web --image web:2 -f example:upgrade",
     "simulate-drain": "simulate-drain worker-1 --ignore-daemonsets -f example:upgrade --complete",
     "drain-stuck": "simulate-drain w1 --ignore-daemonsets -f budget.yaml",
     "node-upgrade": "simulate-upgrade --nodes pool=workers --like aks -f singles.yaml",

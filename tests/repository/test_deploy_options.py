@@ -105,7 +105,7 @@ CASES = {
     "Flux: no namespace": (flux({"apps/a.yaml": BIG.replace("namespace: prod", "")}), BROKEN),
     "Flux: an undefined variable": (
         flux({"apps/a.yaml": deployment(image="a:${TGA}")}, postBuild={"substitute": {"TAG": "1"}}),
-        UNKNOWN,
+        ["never-starts", "not-checked"],
     ),
     "Flux: optional variables": (
         flux(

@@ -90,7 +90,7 @@ def serve(folder):
             (folder / "manifest.json").write_text(json.dumps(manifest))
             print(command, "-f cluster.json --complete -q -o json", file=process.stdin, flush=True)
             code, out, err = json.loads(process.stdout.readline())
-            assert err == ""
+            assert err == "" or err.startswith("hint: if that is intended")
             return code, json.loads(out)
 
         yield ask

@@ -19,9 +19,21 @@ class FailureCondition(Struct, frozen=True):
     type: str = ""
 
 
+class ExitCodes(Struct, frozen=True):
+    operator: str = ""
+    values: tuple[Int32, ...] = ()
+
+
 class FailureRule(Struct, frozen=True):
     action: str = ""
     on_pod_conditions: tuple[FailureCondition, ...] | None = None
+    on_exit_codes: ExitCodes | None = None
+
+    def matches(self, exit_code: int, *, is_disrupted: bool) -> bool:
+        if codes := self.on_exit_codes:
+            return (exit_code in codes.values) == (codes.operator == "In")
+        conditions = self.on_pod_conditions or ()
+        return is_disrupted and FailureCondition("DisruptionTarget") in conditions
 
 
 class PodFailurePolicy(Struct, frozen=True):
@@ -31,7 +43,9 @@ class PodFailurePolicy(Struct, frozen=True):
 class JobSpec(Struct, frozen=True):
     parallelism: Int32 | None = None
     completions: Int32 | None = None
+    active_deadline_seconds: int | None = None
     backoff_limit: Int32 = 6
+    backoff_limit_per_index: Int32 | None = None
     suspend: bool = False
     selector: LabelSelector | None = None
     template: PodTemplate = PodTemplate()
@@ -39,12 +53,13 @@ class JobSpec(Struct, frozen=True):
     pod_failure_policy: PodFailurePolicy | None = None
 
     @property
-    def on_disruption(self) -> str:
-        """The action for a pod that is evicted, preempted or lost with its node."""
-        for rule in self.pod_failure_policy.rules if self.pod_failure_policy else ():
-            if FailureCondition("DisruptionTarget") in (rule.on_pod_conditions or ()):
-                return rule.action
-        return "Count"
+    def failure_rules(self) -> tuple[FailureRule, ...]:
+        return self.pod_failure_policy.rules if self.pod_failure_policy else ()
+
+    def action_for(self, exit_code: int, *, is_disrupted: bool) -> str:
+        """Return the action for a stopped pod. One that is plainly deleted is not disrupted."""
+        rules = (r for r in self.failure_rules if r.matches(exit_code, is_disrupted=is_disrupted))
+        return next((rule.action for rule in rules), "Count")
 
     @property
     def waits_for_stopping_pods(self) -> bool:
@@ -55,6 +70,7 @@ class JobStatus(Struct, frozen=True):
     active: Int32 = 0
     succeeded: Int32 = 0
     failed: Int32 = 0
+    start_time: str | None = None
     conditions: tuple[WorkloadCondition, ...] = ()
 
 

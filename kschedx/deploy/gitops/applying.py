@@ -9,7 +9,7 @@ Quota usage is calculated from the existing pods.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Self
 
 from kschedx.api.core import ServiceAccount
@@ -22,9 +22,11 @@ from kschedx.api.workloads.workload import Workload
 from kschedx.base.record import Record, cached_property, field, replace
 from kschedx.cluster.budgets import written_budgets
 from kschedx.cluster.mutations.new_pod import admit_pod, next_pod_of
-from kschedx.cluster.ownership import Owner
+from kschedx.cluster.ownership import Owner, replicas_of, templates_of
 from kschedx.cluster.pod_creation import CreationRefusal, refusals
+from kschedx.cluster.pod_starts import PodStart
 from kschedx.cluster.references import ObjectName
+from kschedx.cluster.start_obstacles import OS_LABEL, StartObstacle
 from kschedx.cluster.workload import jobs_of, state_of
 from kschedx.deploy.gitops.delivery import Delivery
 from kschedx.deploy.gitops.sync import Sync
@@ -54,11 +56,14 @@ from kschedx.simulate.world import World
 from kschedx.snapshot import kinds
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.defaults import apply_defaults
+from kschedx.snapshot.admission.start_settings import start_settings_of
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, key_of
 
 _CREATED_IN_SIMULATION = frozenset({*WITH_PODS, PersistentVolumeClaim})
 """The kinds of objects that the simulation creates itself, so that controllers react."""
+_SLOW_START_SECONDS = 120
+"""With a longer delay of its probes, a rollout may miss its deadline."""
 
 
 class Applying(Scenario, kw_only=True):
@@ -261,10 +266,33 @@ class Applied(Record, dict=True):
         """
         return CapacityProof(self.control_plane, self.after)
 
+    @cached_property
+    def start_obstacles(self) -> Mapping[ObjectName, Sequence[StartObstacle]]:
+        """What keeps the pods of each written template from starting, the certain ones first."""
+        nodes = () if self.before.assumed_nodes else self.world.cluster.nodes.values()
+        systems = frozenset(each.node.labels.get(OS_LABEL, "") for each in nodes)
+        known = frozenset() if "" in systems else systems
+        return {t.shown: found for t in self.targets if (found := self._obstacles(t, known))}
+
+    def _obstacles(self, target: Target, systems: frozenset[str]) -> list[StartObstacle]:
+        item, cluster = target.item, self.world.snapshot
+        starts = (
+            PodStart(item, t.spec, target.before, cluster, systems) for t in templates_of(item)
+        )
+        found = dict.fromkeys(each for start in starts for each in start.obstacles())
+        # After a rollout, only the simulation knows what existed when the pods started.
+        gets_pods = target.change != SAME and replicas_of(item) and not self.has_rolled_out
+        return [each for each in found if gets_pods or (each.is_certain and not each.need)]
+
     def is_certain_to_roll(self, target: Target) -> bool:
         """Return whether the workload's current and later rollouts are certain to complete."""
         item = target.rollable
-        return item is not None and changes_only_images(target) and self.room_to_spare.proves(item)
+        is_plain = changes_only_images(target) and target.shown not in self.start_obstacles
+        if item is None or not is_plain:
+            return False
+        settings = start_settings_of(item, self.before)
+        is_slow = settings is not None and settings.delay_seconds > _SLOW_START_SECONDS
+        return not is_slow and self.room_to_spare.proves(item)
 
 
 def _refusals_of(
@@ -300,7 +328,12 @@ def apply_non_workloads(delivery: Delivery, server: Release) -> Snapshot:
     """
     cluster = delivery.cluster
     unread = {kind.name for kind in kinds.ALL if not cluster.read(kind.type_if_loaded)}
-    snapshot = replace(cluster, unread=cluster.unread | unread, rewritten=delivery.rewritten)
+    snapshot = replace(
+        cluster,
+        unread=cluster.unread | unread,
+        rewritten=delivery.rewritten,
+        may_gain_objects=delivery.may_gain_objects,
+    )
     for kind, items in delivery.manifests.objects.objects.items():
         if kind not in _CREATED_IN_SIMULATION:
             snapshot = snapshot.with_objects(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Final, Self
 
-from kschedx.api.core import Namespace
+from kschedx.api.core import Namespace, Service
 from kschedx.api.horizontal_autoscaler import HorizontalPodAutoscaler
 from kschedx.api.meta import Object
 from kschedx.api.node import Node
@@ -24,9 +24,10 @@ from kschedx.base.words import agree, join_names
 from kschedx.cluster.clock import Calendar
 from kschedx.cluster.ownership import Owner, owner_of, replicas_of
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.accounting import made_secrets, may_make_objects
 from kschedx.deploy.contents import contents_after
 from kschedx.deploy.gitops.scaling import stored_scalers
-from kschedx.deploy.gitops.sync import Sync
+from kschedx.deploy.gitops.sync import Sync, as_named
 from kschedx.deploy.gitops.targets import SAME, Target, targets
 from kschedx.deploy.helm.release_objects import UNSEEN_IN_RELEASES, objects_of_release
 from kschedx.ecosystem.deploy_tools import (
@@ -129,8 +130,8 @@ class Delivery(Record, dict=True):
     base: Manifests | None = None
     """The manifests that were applied last, if they are known."""
     unchecked: UncheckedInput = UncheckedInput()
-    pruned_contents: tuple[ObjectName, ...] = ()
-    """The ConfigMaps and Secrets that are deleted because the manifests no longer have them."""
+    pruned_unread: tuple[Write, ...] = ()
+    """The deletions of objects that only the base shows, such as Secrets and routes."""
 
     @property
     def without_new_pods(self) -> list[Target]:
@@ -140,11 +141,19 @@ class Delivery(Record, dict=True):
     @property
     def rewritten(self) -> dict[tuple[str, str, str], Contents]:
         """What the change leaves of ConfigMaps and Secrets, for `Snapshot.rewritten`."""
-        found = {name.parts: Contents(exists=False) for name in self.pruned_contents}
+        gone = (each.name for each in self.pruned_unread if each.name.kind in CONFIG_KINDS)
+        found = {name.parts: Contents(exists=False) for name in gone}
         for name, write in self.sync.writes.items():
-            if name.kind in CONFIG_KINDS and not (write.is_unchanged or write.problems):
+            if name.kind in CONFIG_KINDS and not write.refusals:
                 found[name.parts] = contents_after(write, None, replaces=False)
+            found |= {each.parts: Contents(is_assumed=True) for each in made_secrets(write)}
         return {**self.before.rewritten, **found}
+
+    @property
+    def may_gain_objects(self) -> frozenset[str]:
+        """Its value of `Snapshot.may_gain_objects`."""
+        makers = (name for name, write in self.sync.writes.items() if may_make_objects(write))
+        return self.before.may_gain_objects | {name.namespace for name in makers}
 
     @cached_property
     def cluster(self) -> Snapshot:
@@ -317,7 +326,7 @@ def plan_delivery(
         resources=resources,
         targets=targets(sync, operated),
         unchecked=UncheckedInput.of(change),
-        pruned_contents=tuple(_pruned_contents(change, delivery)),
+        pruned_unread=tuple(_pruned_unread(change, delivery)),
     )
 
 
@@ -338,7 +347,7 @@ def _applied_last(change: ManifestChange, cluster: Snapshot) -> list[Object]:
     cluster that belong to the same Helm release.
     """
     if change.base is not None:
-        return list(change.base.items)
+        return [*change.base.items, *change.base.service_accounts]
     releases = {
         (item.namespace, name)
         for item in change.manifests.items
@@ -390,13 +399,15 @@ def _pruned_objects(
             yield stored
 
 
-def _pruned_contents(change: ManifestChange, delivery: Delivery) -> Iterator[ObjectName]:
+def _pruned_unread(change: ManifestChange, delivery: Delivery) -> Iterator[Write]:
     tool, rules = delivery.release.deploy_tool, delivery.manifests.hook_rules
     prunes = tool.keeps_releases if change.prune is None else change.prune
     for key, last in change.base.documents.items() if change.base and prunes else ():
         is_kept = has_option(last.item, *tool.keep) or rules.events(last.item)
-        if key[0] in CONFIG_KINDS and key not in change.manifests.documents and not is_kept:
-            yield ObjectName(*key)
+        if key not in change.manifests.documents and not is_kept:
+            named = as_named(last)
+            if named.type in (None, Service) or key[0] in CONFIG_KINDS:
+                yield Write(None, None, named, last.value)
 
 
 class UnknownRemovals(Record):

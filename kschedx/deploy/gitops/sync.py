@@ -90,7 +90,7 @@ class Sync(Record, dict=True):
                 yield write.name, write
 
     def _write(self, manifest: Manifest, server: Server) -> Write | None:
-        named, item = _named(manifest), manifest.item
+        named, item = as_named(manifest), manifest.item
         old = server.stored(named)
         tool = deployer_of(old, self.stored).deploy_tool if isinstance(old, APPLIED) else self.tool
         last = self.base.documents.get(manifest.key) if self.base else None
@@ -114,7 +114,8 @@ class Sync(Record, dict=True):
         return server.apply(named, method)
 
 
-def _named(manifest: Manifest) -> Named:
+def as_named(manifest: Manifest) -> Named:
+    """Return a manifest as a request names it."""
     kind, value = kind_in(manifest.api_version, manifest.kind), manifest.value
     if kind.name == Node.kind_name:  # otherwise a manifest could add a node with any capacity
         value = {key: part for key, part in value.items() if key != "status"}

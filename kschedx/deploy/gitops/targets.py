@@ -33,6 +33,7 @@ from kschedx.deploy.gitops.sync import Sync
 from kschedx.snapshot.admission.defaults import apply_defaults, with_referenced_template
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.kinds import ROLLED_OUT, WORKLOADS
+from kschedx.snapshot.redact.pseudonyms import split_image
 from kschedx.snapshot.snapshot import Snapshot, Source, key_of
 
 WorkloadDifference = Literal["new", "scaled", "changed", "same"]
@@ -297,3 +298,8 @@ def template_pod(item: Object) -> Pod:
     """Return a pod with the labels of a workload's template, for selectors to match."""
     labels = template_of(item).metadata.labels
     return Pod(metadata=ObjectMeta(namespace=item.namespace, labels=labels))
+
+
+def image_repositories(item: Object) -> set[str]:
+    """Return its images without their tags. Workloads that share one run the same app."""
+    return {split_image(container.image)[0] for container in template_of(item).spec.containers}

@@ -47,14 +47,15 @@ from kschedx.deploy.helm.revisions import (
     Revision,
     stored_object,
 )
+from kschedx.deploy.kind_roles import KindRole, role_of
 from kschedx.deploy.kubectl.flags import Call
 from kschedx.deploy.manifests import WriteManifests
 from kschedx.deploy.request import Request
 from kschedx.deploy.script_server import ScriptServer
 from kschedx.deploy.selection import Selection, named_in
-from kschedx.deploy.treatment import Treatment, treatment_of
 from kschedx.ecosystem.deploy_tools import HELM, has_option
 from kschedx.repository.problems import NotRenderedError, OutOfReachError
+from kschedx.risks.risk import Doubt, DoubtCode
 from kschedx.snapshot.admission.field_owners import deployer_of, fields_by_manager
 from kschedx.snapshot.files.hooks import BEFORE_CREATION
 from kschedx.snapshot.kinds import BY_TYPE
@@ -94,8 +95,10 @@ class HelmCommand(ChangingCommand, kw_only=True):
             yield from getattr(action, self.verb)()
         except RefusedError as error:
             yield action.report(refusals=[error])
-        except (UndecidedError, OutOfReachError) as error:
-            yield action.report(unknown=[str(error)])
+        except UndecidedError as error:
+            yield action.report(doubts=[error.doubt])
+        except OutOfReachError as error:
+            yield action.report(doubts=[Doubt(str(error), code=DoubtCode.NOT_READ)])
         except NotRenderedError as error:
             raise in_line(UnreadableError(str(error)), self.line) from None
 
@@ -139,7 +142,9 @@ class _Action(Record, dict=True):
         if not succeeds and self._undoes_failure and good is not None:
             if good.content is None:
                 yield self.report(
-                    doubts=["only the live cluster shows what Helm then rolls back to"]
+                    doubts=[
+                        _of_snapshot("only the live cluster shows what Helm then rolls back to")
+                    ]
                 )
             else:
                 is_undone = yield from self._deploy("rollback", good, new)
@@ -159,7 +164,8 @@ class _Action(Record, dict=True):
         target, _ = history.revisions.get(number, (None, ""))
         if not history.is_whole and (stated or target is None or target.content is None):
             raise UndecidedError(
-                f"only the live cluster shows the earlier revisions of {self.release}"
+                f"only the live cluster shows the earlier revisions of {self.release}",
+                DoubtCode.NOT_READ,
             )
         if target is None:
             raise RefusedError(f"{self.release} has no revision {number}", "see helm history")
@@ -216,7 +222,9 @@ class _Action(Record, dict=True):
     def _not_installed(self, hint: str) -> Exception:
         if self._history.is_whole:
             return RefusedError(f"{self.release} is not installed", hint)
-        return UndecidedError(f"no object in the input belongs to {self.release}")
+        return UndecidedError(
+            f"no object in the input belongs to {self.release}", DoubtCode.NOT_READ
+        )
 
     @property
     def _undoes_failure(self) -> bool:
@@ -241,7 +249,9 @@ class _Action(Record, dict=True):
             require_creatable(new, base, server, renderer.workstation)
         unseen = () if self._history.is_whole else (_UNSEEN_REFUSALS,)
         notes = [_FORGETS_VALUES] if renderer.forgets_values(base) else []
-        yield self.report(doubts=[*new.doubts, *unseen], notes=notes)
+        yield self.report(
+            doubts=[_of_snapshot(each) for each in (*new.doubts, *unseen)], notes=notes
+        )
         return replace(new, server_side=self._is_server_side(base))
 
     def _is_server_side(self, model: Revision | None) -> bool | None:
@@ -348,7 +358,8 @@ class _Action(Record, dict=True):
         dropped = {name: named for name, named in objects.items() if name not in keep}
         if kept := [name for name, named in dropped.items() if is_kept(name, named)]:
             yield self.report(
-                notes=[f"Helm keeps {few_names(list(map(str, kept)))}"], doubts=unsure
+                notes=[f"Helm keeps {few_names(list(map(str, kept)))}"],
+                doubts=list(map(_of_snapshot, unsure)),
             )
         gone = [named for name, named in dropped.items() if name not in kept]
         if any(named.kind.name == PersistentVolumeClaim.kind_name for named in gone):
@@ -357,6 +368,7 @@ class _Action(Record, dict=True):
             yield _Delete(
                 **self._part(*reversed(gone)),
                 waits=waits,
+                follows_apply=bool(keep),
                 timeout=self.command.timeout,
                 orphans=cascade == "orphan",
                 in_foreground=cascade == "foreground",
@@ -409,9 +421,9 @@ class _Action(Record, dict=True):
         """Delete the hooks that have this policy. Helm never deletes a definition."""
         for hook in hooks:
             policies = HELM_HOOKS.delete_policies(metadata_of(hook.manifest))
-            kind = treatment_of(hook.kind, hook.name)
+            kind = role_of(hook.kind, hook.name)
             # The rights and the routes of a hook are meant to go with it.
-            is_followed = kind in (Treatment.SIMULATED, Treatment.REFERRED_TO)
+            is_followed = kind in (KindRole.SIMULATED, KindRole.REFERRED_TO)
             if policy in policies and is_followed:
                 deletion = _Delete(
                     **self._part(hook), grace_seconds=0, timeout=self.command.timeout
@@ -419,6 +431,10 @@ class _Action(Record, dict=True):
                 if not (yield from self._run(deletion)):
                     return False
         return True
+
+
+def _of_snapshot(message: str) -> Doubt:
+    return Doubt(message, is_about_outcome=False, code=DoubtCode.HELM_SNAPSHOT)
 
 
 def _has_set_keep(original: dict[str, Any] | None) -> bool | None:

@@ -33,6 +33,7 @@ from kschedx.repository.problems import RenderError
 from kschedx.repository.programs import ProgramError, find_program, stopped_by_signals
 from kschedx.repository.tree import File
 from kschedx.repository.workstation import Workstation
+from kschedx.risks.risk import DoubtCode
 from kschedx.snapshot.files.unrendered import CHART
 from kschedx.snapshot.other_objects import is_custom
 from kschedx.snapshot.snapshot import Source
@@ -186,7 +187,8 @@ class Renderer(Record, dict=True):
                 offline = replace(build, cluster_options=())  # an install may bring the kind
                 return self._revision_of(offline, release, base, given, looks_up=looks_up)
             if is_blind:
-                raise UndecidedError(f"{_NEEDS_CLUSTER}, and without them {error}") from None
+                why = f"{_NEEDS_CLUSTER}, and without them {error}"
+                raise UndecidedError(why, DoubtCode.NOT_READ) from None
             if looks_up and isinstance(base, RenderedRevision):
                 raise UndecidedError(
                     f"the chart cannot look up what the script has written, and {error}"

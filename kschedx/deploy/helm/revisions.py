@@ -19,6 +19,7 @@ from kschedx.ecosystem.deploy_tools import (
 )
 from kschedx.repository.builds import items_in, mapping, mappings
 from kschedx.repository.workstation import Workstation
+from kschedx.risks.risk import DoubtCode
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.hooks import HookRules
 from kschedx.snapshot.kinds import Kind
@@ -108,7 +109,8 @@ class Revision(Record, dict=True):
     def values(self, *, with_defaults: bool) -> dict[str, Any]:
         """Return the values that the user has given, or those and the defaults of its chart."""
         raise UndecidedError(
-            f"Helm reuses the values of {self.release}, which only the live cluster shows"
+            f"Helm reuses the values of {self.release}, which only the live cluster shows",
+            DoubtCode.NOT_READ,
         )
 
 

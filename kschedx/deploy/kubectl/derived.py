@@ -19,6 +19,7 @@ from kschedx.deploy.kubectl.flags import Call
 from kschedx.deploy.manifests import WriteManifests
 from kschedx.deploy.request import Request
 from kschedx.deploy.script_server import ScriptServer
+from kschedx.risks.risk import DoubtCode
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import BY_TYPE, Kind
 
@@ -43,7 +44,7 @@ class CreateFrom(WriteManifests, kw_only=True):
 
     def _send_any(self, named: Named, server: ScriptServer, request: Request) -> None:
         if not (isinstance(named.kind, Kind) and named.type):
-            raise UndecidedError(f"no {named.kind.name} was read")
+            raise UndecidedError(f"no {named.kind.name} was read", DoubtCode.NOT_READ)
         for item in self._find(named, named.kind, server):
             manifest = self.derive(item, server)
             kind, name = (
@@ -97,7 +98,7 @@ def service(call: Call) -> Derive:
         ports = _ports(call, document)
         if not (ports or call.text("cluster-ip") == "None"):
             if not server.is_whole(item):
-                raise UndecidedError(f"the ports of {name} were not read")
+                raise UndecidedError(f"the ports of {name} were not read", DoubtCode.NOT_READ)
             raise RefusedError(f"{name} has no port", "add --port")
         spec = {"selector": selector, "ports": ports, "type": call.text("type", "ClusterIP")}
         spec |= {field: call.text(flag) for flag, field in _FIELDS.items() if flag in call.flags}

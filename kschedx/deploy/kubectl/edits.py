@@ -28,6 +28,7 @@ from kschedx.apiserver.write import schema_in
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.errors import UndecidedError, UnreadableError
 from kschedx.deploy.kubectl.flags import Call
+from kschedx.risks.risk import DoubtCode
 from kschedx.snapshot.admission.stored_template import changed_fields
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.files.convert import is_read
@@ -112,6 +113,11 @@ def mark(call: Call) -> Edited:
     return edit, objects
 
 
+def marked_keys(call: Call) -> list[str]:
+    """Return the keys that `kubectl label` or `kubectl annotate` writes or removes."""
+    return list(_assignments(_objects_and_pairs(call)[1]))
+
+
 def cordon(call: Call) -> Edited:
     """Read `kubectl cordon` or `kubectl uncordon`."""
 
@@ -192,7 +198,7 @@ def patch(call: Call, body: Any) -> Edited:
         except PatchError as error:
             if not (server.is_whole(item) or is_read(type(item), error.pointer)):
                 why = f"{error.pointer} of {ObjectName.of(item)} was not read"
-                raise UndecidedError(why) from None
+                raise UndecidedError(why, DoubtCode.NOT_READ) from None
             raise _refused(item, f"cannot be patched: {error}") from None
 
     return edit, call.arguments
@@ -253,7 +259,9 @@ def set_env(call: Call) -> Edited:
 
     def edit(document: Value, item: Object, server: Server) -> Any:
         if None in values.values() and not server.is_whole(item):
-            raise UndecidedError(f"the variables of {ObjectName.of(item)} were not read")
+            raise UndecidedError(
+                f"the variables of {ObjectName.of(item)} were not read", DoubtCode.NOT_READ
+            )
         for container in _containers(document, item, call.text("containers", "*")):
             container["env"] = list(_with_variables(container.get("env") or (), values))
         return document
@@ -324,11 +332,17 @@ def undo(call: Call) -> Edited:
         revisions = server.revisions.of(_rolled_out(item, call.verb))
         number = wanted or max(sorted(revisions)[:-1], default=-1)
         if not revisions or not value_at(revisions.get(number, document), "spec"):
-            raise UndecidedError(f"the revisions of {ObjectName.of(item)} were not read")
+            raise UndecidedError(
+                f"the revisions of {ObjectName.of(item)} were not read", DoubtCode.NOT_READ
+            )
         if number not in revisions:
             raise _refused(
                 item, f"has no revision {wanted}" if wanted else "has no earlier revision"
             )
+        limit = value_at(document, "spec.revisionHistoryLimit")
+        if isinstance(limit, int) and sum(each > number for each in revisions) > limit:
+            why = f"its revisionHistoryLimit of {limit} may have deleted revision {number}"
+            raise UndecidedError(f"{ObjectName.of(item)} may not roll back: {why}")
         if number == max(revisions):
             return document
         looks_equal = not changed_fields(document["spec"]["template"], revisions[number])

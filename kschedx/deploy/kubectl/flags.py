@@ -75,7 +75,8 @@ _LENIENT: Final = {
     "events": f"{_READING} watch,w",
     "logs": f"{_READING} follow,f",
     **{
-        f"create {kind}": f"{_CREATING} from-literal= from-file= from-env-file= type= cert= key="
+        f"create {kind}": f"{_CREATING} from-literal= from-file= from-env-file= type= cert= key= "
+        "role= clusterrole="
         for kind in _UNREAD_KINDS.split()
     },
 }

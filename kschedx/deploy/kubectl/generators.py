@@ -58,6 +58,8 @@ def _unread_object(call: Call) -> Named:
     keys = list(_KEYS_OF_SECRETS.get(words.pop(0), ())) if kind.name == "Secret" and words else []
     if not words or not words[0]:
         raise UnreadableError(f"{call.name} needs a name")
+    if kind.name.endswith("RoleBinding"):
+        return Named(kind, words[0], manifest=_binding(call, kind.name, words[0]))
     keys += (text.partition("=")[0] for text in call.flags.get("from-literal", ()))
     for text in call.flags.get("from-file", ()):
         key, equals, _ = text.partition("=")
@@ -66,6 +68,13 @@ def _unread_object(call: Call) -> Named:
     keys += ("" for _ in call.flags.get("from-env-file", ()))
     metadata = {"name": words[0], "annotations": {IS_PARTIAL: "true"}}
     return Named(kind, words[0], manifest={"metadata": metadata, "data": dict.fromkeys(keys, "")})
+
+
+def _binding(call: Call, kind: str, name: str) -> Value:
+    """Return a binding with its role, which cannot be changed later."""
+    group, of = "rbac.authorization.k8s.io", "Role" if call.text("role") else "ClusterRole"
+    role = {"apiGroup": group, "kind": of, "name": _required(call, of.lower())}
+    return {"apiVersion": f"{group}/v1", "kind": kind, "metadata": {"name": name}, "roleRef": role}
 
 
 def _required(call: Call, flag: str) -> str:

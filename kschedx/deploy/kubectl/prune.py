@@ -18,6 +18,7 @@ from kschedx.deploy.manifests import WriteManifests
 from kschedx.deploy.request import Request
 from kschedx.deploy.script_server import ScriptServer
 from kschedx.ecosystem.deploy_tools import KUBECTL
+from kschedx.risks.risk import Doubt, DoubtCode
 from kschedx.snapshot.kinds import APPLIED, MERGED, Kind
 
 _BY_DEFAULT: Final = (
@@ -71,10 +72,17 @@ class ApplyAndPrune(ChangingCommand, kw_only=True):
                 selection=selection,
                 waits=False,
                 ignores_missing=True,
+                follows_apply=True,
             )
         if unknown:
             doubt = f"it is not known which {join_all(sorted(set(unknown)))} objects it prunes"
-            yield Report(line=self.line, verb=self.verb, request=Request(doubts=[doubt]))
+            yield Report(
+                line=self.line,
+                verb=self.verb,
+                request=Request(
+                    doubts=[Doubt(doubt, is_about_outcome=False, code=DoubtCode.NOT_READ)]
+                ),
+            )
 
 
 def _is_read(kind: Kind | OtherKind, server: ScriptServer) -> bool:

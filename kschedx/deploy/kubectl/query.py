@@ -9,10 +9,10 @@ from kschedx.apiserver.errors import RefusedError
 from kschedx.apiserver.named import Named
 from kschedx.base.record import Record
 from kschedx.deploy.errors import UnreadableError
+from kschedx.deploy.kind_roles import KindRole, role_of
 from kschedx.deploy.kubectl.flags import GLOBAL_FLAGS, Call, flags_in
 from kschedx.deploy.kubectl.json_path import JsonPath, parse_json_path
 from kschedx.deploy.selection import Selection, selection_of
-from kschedx.deploy.treatment import Treatment, treatment_of
 from kschedx.snapshot.kinds import BY_TYPE, Kind
 from kschedx.snapshot.snapshot import Snapshot, key_of
 from kschedx.snapshot.unknown_fields import LABELS
@@ -92,7 +92,7 @@ def parse_query(arguments: Sequence[str]) -> Query:
 
 def _held_kind(named: Named) -> Kind:
     kind = named.kind
-    if not isinstance(kind, Kind) or treatment_of(kind, named.name) is not Treatment.SIMULATED:
+    if not isinstance(kind, Kind) or role_of(kind, named.name) is not KindRole.SIMULATED:
         raise UnreadableError(f"a simulation does not hold the {kind.name} objects", _WRITE_OUT)
     return kind
 

@@ -172,7 +172,9 @@ class _Reader(Record):
             return self._patch()
         if call.verb in _EDITS:
             edit, words = _EDITS[call.verb](call)
-            return EditObjects(**self._place, selection=self._selection(words), edit=edit)
+            keys = edits.marked_keys(call) if call.verb in ("label", "annotate") else ()
+            selection = self._selection(words)
+            return EditObjects(**self._place, selection=selection, edit=edit, keys=keys)
         if call.verb in ("wait", "rollout status"):
             return self._wait()
         if call.verb == "delete":

@@ -48,8 +48,6 @@ class CannotStart(_Cause):
     NEEDS_NODE = "it needs a new node, and {}"
     NEEDS_VOLUME = "it needs a volume, and {}"
     NEEDS_NETWORK = "it needs a network on {}, and {}"
-    NEEDS_OBJECT = "it needs {}, which the change deletes"
-    MAY_NEED_OBJECT = "its new pods may not start without {}, which the change may remove"
     NO_NETWORK = "{} has no network plugin"
     NODE_REPORTS = '{} reports "{}"'
     NODE_IS_SILENT = "the kubelet of {} does not respond"

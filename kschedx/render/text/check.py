@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import islice
 from typing import Final
 
 from rich.cells import cell_len
@@ -19,6 +20,7 @@ from kschedx.render.text.card import (
 from kschedx.render.text.page import PIPE_WIDTH, Page, Style, wrap
 from kschedx.reports.cards.check import problem_card
 from kschedx.reports.check import Affected, CheckReport, Coverage, Problem
+from kschedx.risks.assumption import assumption_rows
 from kschedx.snapshot.files.field_path import ManifestField
 
 _MIN_GUTTER: Final = 2
@@ -42,6 +44,7 @@ def render_check(report: CheckReport, style: Style, *, verbose: bool = False) ->
         _write_problem(page, problem)
         page.gap()
     notes = [note for note in report.notes if everything or note not in report.minor_notes]
+    notes += [f"it assumes {row.text}" for row in assumption_rows(report.assumptions) if everything]
     notes += [f"as in the base, {message}" for message in report.known if everything]
     for note in notes:
         page.prose(note, prefix="note: ")
@@ -76,6 +79,8 @@ def _write_clean_pass(page: Page, report: CheckReport, tone: str) -> None:
     else:
         page.prose(line, style=tone)
         page.prose(source, style="quiet")
+    for row in islice(assumption_rows(report.assumptions), 1):
+        page.prose(f"It assumes {row.text}.")
     for note in report.limits:
         page.prose(as_sentence(note))
     if names := join_names(list(map(str, report.seem_unchanged))):

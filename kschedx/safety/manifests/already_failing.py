@@ -3,13 +3,12 @@
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from kschedx.api.meta import Object
 from kschedx.api.workloads.workload import Rollable
 from kschedx.cluster.daemon_pods import misspelled_selector
-from kschedx.cluster.ownership import Owner, template_of
+from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.gitops.applying import Applied
-from kschedx.deploy.gitops.targets import CHANGED, Target
+from kschedx.deploy.gitops.targets import CHANGED, Target, image_repositories
 from kschedx.risks.origin import RiskOrigin
 from kschedx.risks.risk import Risk, RiskCode, RiskTopic
 from kschedx.safety.manifests.context import ManifestAnalysis
@@ -17,7 +16,6 @@ from kschedx.safety.manifests.diagnosed_pod import DiagnosedPod
 from kschedx.safety.manifests.new_pods import wanted_pods
 from kschedx.scenarios.pods import state_on_node, why_not_removed
 from kschedx.snapshot.kinds import ROLLED_OUT
-from kschedx.snapshot.redact.pseudonyms import split_image
 from kschedx.snapshot.snapshot import key_of
 
 _WAITS: Final = (
@@ -64,7 +62,9 @@ def _successor(applied: Applied, target: Target) -> Iterator[Risk]:
     namesakes = (before.get(kind, key_of(target.item)) for kind in ROLLED_OUT)
     pruned = (removed for removed in applied.delivery.pruned if isinstance(removed, Rollable))
     alike = (
-        workload for workload in pruned if _repositories(workload) & _repositories(target.item)
+        workload
+        for workload in pruned
+        if image_repositories(workload) & image_repositories(target.item)
     )
     for old in filter(None, (*namesakes, *alike)):
         unready = applied.control_plane.initial_state(before).unready
@@ -75,10 +75,6 @@ def _successor(applied: Applied, target: Target) -> Iterator[Risk]:
                 )
                 yield _risk(name, headline, f"pod {live.pod.name} is not Ready")
                 return
-
-
-def _repositories(item: Object) -> set[str]:
-    return {split_image(container.image)[0] for container in template_of(item).spec.containers}
 
 
 def _failure(applied: Applied, target: Target) -> str:

@@ -11,14 +11,14 @@ from kschedx.deploy.gitops.targets import CHANGED, Target, template_pod
 from kschedx.fixes.fix import Fix
 from kschedx.risks.assessment import Assessment
 from kschedx.risks.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.risks.risk import Concern, Doubt, Risk, RiskTopic
+from kschedx.risks.risk import Concern, Doubt, Risk, RiskCode, RiskTopic
 from kschedx.rows.row import Label, Row
 from kschedx.safety.assessed import Depth
 from kschedx.safety.manifests.already_failing import already_failing
 from kschedx.safety.manifests.context import ManifestAnalysis
 from kschedx.safety.manifests.doubts import OF_INPUT, doubts_about_writes
 from kschedx.safety.manifests.hooks import hook_concerns
-from kschedx.safety.manifests.located import located, origin_of
+from kschedx.safety.manifests.located import located, origin_of, restated
 from kschedx.safety.manifests.node_loss import unreplaceable_pods
 from kschedx.safety.manifests.not_created import refused_replacements
 from kschedx.safety.manifests.pods import concerns_about_pods
@@ -29,6 +29,7 @@ from kschedx.safety.manifests.shared_volumes import shared_volumes
 from kschedx.safety.manifests.taken_room import taken_room
 from kschedx.safety.manifests.unchecked_input import unchecked_input
 from kschedx.safety.manifests.waves import wave_risks
+from kschedx.safety.possible_rollouts import possible_rollout
 from kschedx.safety.traffic import lost_traffic
 from kschedx.safety.written import concerns_in_written
 from kschedx.scenarios.summary import Summary
@@ -39,10 +40,11 @@ def manifest_concerns(applied: Applied, depth: Depth, own: Summary) -> list[Conc
     analysis, delivery = ManifestAnalysis(applied, depth), applied.delivery
     found = [
         *refused_manifests(applied, with_fixes=depth.with_fixes),
-        *concerns_about_pods(analysis),
         *(each for rollout in analysis.rollouts for each in rollout.concerns()),
+        *concerns_about_pods(analysis),
     ]
-    stuck = {origin_of(each).object for each in found if each.topic.stops_pods}
+    stopping = (each for each in found if each.topic.stops_pods or each.topic.stops_starts)
+    stuck = {origin_of(each).object for each in stopping}
     coming = [template_pod(target.item) for target in applied.targets if target.change == CHANGED]
     found += (
         *concerns_in_written(applied, depth, stuck, analysis.search),
@@ -59,6 +61,8 @@ def manifest_concerns(applied: Applied, depth: Depth, own: Summary) -> list[Conc
         *wave_risks(delivery),
         *_located(own, analysis),
     )
+    if depth.tests_possible_rollouts:
+        found += _of_possible_rollouts(applied, found)
     if any(change.stages for change in delivery.resources):
         from kschedx.safety.manifests.runs import run_concerns
 
@@ -78,6 +82,22 @@ def _located(own: Summary, analysis: ManifestAnalysis) -> Iterator[Concern]:
         if name := risk.workload or first:
             yield located(risk, name, _options(risk, applied) if analysis.depth.with_fixes else ())
     yield from (located(doubt, first) for doubt in own.doubts if first)
+
+
+def _of_possible_rollouts(applied: Applied, known: Sequence[Concern]) -> list[Concern]:
+    """Return those of the workloads that seem unchanged, unless their pods are known to fail."""
+    failing = {
+        origin_of(each).object
+        for each in known
+        if each.code in (RiskCode.STUCK, RiskCode.NO_RESTART, RiskCode.NO_ROLLOUT)
+        or each.topic is RiskTopic.ALREADY_FAILING
+    }
+    return [
+        restated(located(each, name), about="possible rollout")
+        for name in applied.delivery.seem_unchanged
+        if name not in failing
+        for each in possible_rollout(applied.by_name[name].item, applied, applied.room_to_spare)
+    ]
 
 
 def _options(risk: Risk, applied: Applied) -> tuple[Fix, ...]:

@@ -7,25 +7,28 @@ from typing import TYPE_CHECKING, Final
 
 from kschedx.api.pod import Pod
 from kschedx.api.scheduling import SYSTEM_PRIORITIES, PriorityClass, RuntimeClass
+from kschedx.apiserver.write import Write
 from kschedx.base.record import replace
 from kschedx.base.words import agree, join_names
 from kschedx.cluster.missing_facts import missing_fact
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.references import ObjectName
+from kschedx.deploy.accounting import WriteAccount, deletion_doubts, short_name
 from kschedx.deploy.gitops.applying import Applied
 from kschedx.deploy.gitops.delivery import Delivery
 from kschedx.deploy.gitops.targets import CHANGED, Target
-from kschedx.deploy.treatment import Treatment, changes_only_marks, treatment_of
+from kschedx.deploy.kind_roles import KindRole
+from kschedx.ecosystem.custom_resources import makes_pods
 from kschedx.explain.remark import ignored_fields_sentence
 from kschedx.risks.origin import RiskOrigin
-from kschedx.risks.risk import Doubt, Risk, RiskCode, RiskTopic
+from kschedx.risks.risk import Doubt, DoubtCode, Risk, RiskCode, RiskTopic
 from kschedx.safety import suspects
 from kschedx.safety.manifests.additions import under_new_policies
 from kschedx.safety.manifests.context import ManifestAnalysis
 from kschedx.safety.manifests.new_pods import NewPods
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.custom_resources import value_at
-from kschedx.snapshot.other_objects import is_custom
+from kschedx.snapshot.kinds import BY_TYPE
 
 if TYPE_CHECKING:
     from kschedx.safety.manifests.volcano_jobs import JobOutcome
@@ -34,6 +37,12 @@ if TYPE_CHECKING:
 OF_INPUT: Final = "input"
 """The value of `RiskOrigin.about` for new pods that need a fact which the input lacks."""
 OF_RESOURCE: Final = "custom resource"
+_CODES: Final = {
+    OF_INPUT: DoubtCode.NOT_READ,
+    OF_RESOURCE: DoubtCode.CUSTOM_RESOURCE,
+    "mutating policy": DoubtCode.POLICY,
+    "unknown fields": DoubtCode.FIELD,
+}
 _CLASS_FIELDS: Final = {"PriorityClass": "priorityClassName", "RuntimeClass": "runtimeClassName"}
 
 
@@ -60,17 +69,39 @@ def doubts_about_pods(analysis: ManifestAnalysis) -> Iterator[Doubt]:
     origins += (*_new_pods(analysis.new_pods), *_unmodelled(analysis.new_pods.applied))
     origins += _volcano_jobs(analysis.volcano_jobs)
     origins += analysis.kueue.not_checked() if analysis.kueue else ()
-    return map(Doubt.of, origins)
+    return map(_as_doubt, origins)
+
+
+def _as_doubt(origin: RiskOrigin) -> Doubt:
+    return Doubt.of(origin, _CODES.get(origin.about, DoubtCode.NOT_SIMULATED))
 
 
 def doubts_about_writes(delivery: Delivery) -> Iterator[Doubt]:
-    """Yield the changed objects that may refuse or make pods in ways that are not simulated."""
-    for name, write in delivery.sync.writes.items():
-        if write.named and not is_custom(str(value_at(write.after, "apiVersion"))):
-            is_open = treatment_of(write.named.kind, name.name) is Treatment.MAY_CHANGE_PODS
-            if is_open and not (changes_only_marks(write) or write.problems):
-                why = f"what the {name.kind} does to pods is not simulated"
-                yield Doubt.of(not_checked(name, why, "effect"), is_about_outcome=False)
+    """Yield the written and deleted objects whose effect is not simulated."""
+    cluster = delivery.before
+    deleted = (each for each in delivery.pruned_unread if not _is_scaler(each))
+    found = [doubt for each in deleted for doubt in deletion_doubts(each, cluster)]
+    for write in delivery.sync.writes.values():
+        account = WriteAccount(write, cluster)
+        is_open = account.role is KindRole.MAY_CHANGE_PODS
+        if not (write.problems or (is_open and _is_followed(write))):
+            found += account.doubts()
+    for doubt in found:
+        origin = RiskOrigin(short_name(doubt.objects[0]), doubt.message, about="effect")
+        yield replace(doubt, is_about_outcome=False).with_origin(origin)
+
+
+def _is_scaler(write: Write) -> bool:
+    """Return whether it is KEDA's, whose limits the targets have."""
+    return write.name.kind == "ScaledObject.keda.sh"
+
+
+def _is_followed(write: Write) -> bool:
+    """Return whether a custom resource is simulated or rendered, or has a doubt of its own."""
+    if write.new is not None:
+        return bool(BY_TYPE[type(write.new)].custom)
+    kind, _, group = write.name.kind.partition(".")
+    return _is_scaler(write) or makes_pods(group, kind, value_at(write.after, "spec"))
 
 
 def fields_without_effect(applied: Applied) -> Iterator[Risk]:

@@ -13,7 +13,7 @@ def located(concern: Concern, name: ObjectName, fixes: tuple[Fix, ...] = ()) -> 
     """Return it with an origin in its own words. A doubt then leaves the outcome as it is."""
     if isinstance(concern, Doubt):
         origin = RiskOrigin(name, concern.message, rows=concern.rows, about="safety")
-        return Doubt.of(origin, is_about_outcome=False)
+        return replace(concern, is_about_outcome=False).with_origin(concern.origin or origin)
     origin = RiskOrigin(name, concern.clause, concern.cause, concern.rows, fixes=fixes)
     return concern.caused_by(RiskTopic.OTHER, replace(origin, about=concern.code))
 

@@ -3,25 +3,28 @@
 from collections.abc import Iterator
 
 from kschedx.risks.origin import RiskOrigin
-from kschedx.risks.risk import Risk, RiskCode, RiskTopic
+from kschedx.risks.risk import Concern, Risk, RiskCode
+from kschedx.safety.failed_starts import start_topic
 from kschedx.safety.manifests.context import ManifestAnalysis
-from kschedx.safety.manifests.new_pods import FILLED_IN_LATER, wanted_pods
+from kschedx.safety.manifests.new_pods import wanted_pods
 from kschedx.safety.pod_counts import pods_would_not
-from kschedx.safety.written import wrong_units
+from kschedx.safety.written import unstartable_templates
 
 
-def unstartable_pods(analysis: ManifestAnalysis) -> Iterator[Risk]:
-    """Yield the pods without a volume, a network or an object, and limits of a few bytes."""
-    yield from wrong_units(analysis.applied)
+def unstartable_pods(analysis: ManifestAnalysis) -> Iterator[Concern]:
+    """Yield the pods whose template is at fault, and those without a volume or a network."""
+    in_templates = analysis.applied.start_obstacles
+    yield from unstartable_templates(analysis.applied, analysis.depth)
     for target, lacks in analysis.new_pods.never_started:
-        wanted, (need, why) = wanted_pods(analysis.new_pods.applied, target), lacks[0]
+        if lacks[0] in in_templates.get(target.shown, ()):
+            continue
+        wanted = wanted_pods(analysis.new_pods.applied, target)
         origin = RiskOrigin(
             target.shown,
             pods_would_not(len(lacks), wanted, target.shown, "start"),
-            why,
+            lacks[0].clause,
             about="obstacle",
             amount=len(lacks),
             blames_other_object=True,
         )
-        topic = RiskTopic.UNFILLED_VALUE if need in FILLED_IN_LATER else RiskTopic.CANNOT_START
-        yield Risk.of(RiskCode.STUCK, topic, origin)
+        yield Risk.of(RiskCode.STUCK, start_topic(lacks[0]), origin)

@@ -3,7 +3,6 @@
 from collections.abc import Iterable, Iterator, Sequence
 from functools import reduce
 from itertools import islice
-from typing import Final
 
 from kschedx.api.pod import Pod
 from kschedx.base.record import Record, cached_property, replace
@@ -12,6 +11,7 @@ from kschedx.cluster.attachments import AttachedElsewhere
 from kschedx.cluster.names import relative_name
 from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.node_view import NodeView
+from kschedx.cluster.start_obstacles import StartObstacle
 from kschedx.deploy.gitops.applying import Applied
 from kschedx.deploy.gitops.targets import SCALED, Target
 from kschedx.engine.causes.never_tried import SchedulerNotServed
@@ -41,9 +41,6 @@ from kschedx.simulate.kubelet import admission_failure
 from kschedx.simulate.live_pod import LivePod
 from kschedx.snapshot.kinds import BY_NAME
 from kschedx.snapshot.snapshot import key_of
-
-FILLED_IN_LATER: Final = (NeedKind.OBJECT,)
-"""What a pod may lack only in the manifests, since a pipeline can still provide it."""
 
 
 class PendingPods(Record):
@@ -171,15 +168,15 @@ class NewPods(Record, dict=True):
                 yield from ((target, why) for why in islice(filter(None, reasons), 1))
 
     @property
-    def never_started(self) -> Iterator[tuple[Target, Sequence[tuple[NeedKind, str]]]]:
+    def never_started(self) -> Iterator[tuple[Target, Sequence[StartObstacle]]]:
         """The workloads with new pods that have a node and never start, with what each lacks."""
         obstacles = self.applied.world.cannot_start
         for target in self.applied.new_or_scaled:
             found = filter(None, (obstacles.get(live.uid) for live in self._new(target)))
             # A DaemonSet's pod for a node that is down waits for that node, whatever its manifest.
             is_agent = target.workload is not None and target.workload.one_per_node
-            of_manifest = NeedKind.VOLUME, NeedKind.OBJECT
-            if reasons := [each for each in found if not is_agent or each[0] in of_manifest]:
+            of_node = NeedKind.NODE, NeedKind.NETWORK
+            if reasons := [each for each in found if not (is_agent and each.need in of_node)]:
                 yield target, reasons
 
     def _new(self, target: Target) -> Iterator[LivePod]:

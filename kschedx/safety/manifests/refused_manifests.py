@@ -11,7 +11,7 @@ from kschedx.deploy.gitops.applying import Applied
 from kschedx.deploy.gitops.delivery import Delivery
 from kschedx.fixes.diffs import field_diff
 from kschedx.risks.origin import RiskOrigin
-from kschedx.risks.risk import Concern, Doubt, Risk, RiskCode, RiskTopic
+from kschedx.risks.risk import Concern, Doubt, DoubtCode, Risk, RiskCode, RiskTopic
 from kschedx.rows.row import Label, Row
 from kschedx.safety import suspects
 from kschedx.safety.advice import manual_fixes
@@ -43,7 +43,8 @@ def refused_manifests(applied: Applied, *, with_fixes: bool) -> Iterator[Concern
         )
         yield Risk.of(RiskCode.REFUSED, RiskTopic.IMMUTABLE_FIELD, origin)
     for name, refused in refused_fields(delivery, certain=False):
-        yield Doubt.of(replace(_origin(name, refused, "may"), cause=(refused.message,)))
+        origin = replace(_origin(name, refused, "may"), cause=(refused.message,))
+        yield Doubt.of(origin, DoubtCode.MAY_BE_REFUSED)
     for name, write in delivery.sync.writes.items():
         for unknown in write.ignored:
             origin = replace(_origin(name, unknown, "may"), rows=(Row(Label.WHY, _TOOLS),))
@@ -72,7 +73,8 @@ def _not_served(name: ObjectName, refused: InvalidField, delivery: Delivery) -> 
                 headline=f"the API server may refuse {name}",
                 fixes=manual_fixes(action, "the API version is checked"),
                 about="apiVersion",
-            )
+            ),
+            DoubtCode.MAY_BE_REFUSED,
         )
     old, is_removed = manifest.value[field], not is_stable(manifest.api_version)
     fixes = manual_fixes(

@@ -13,6 +13,7 @@ from kschedx.risks.risk import Risk, RiskCode, RiskTopic
 from kschedx.rows.row import Label, Row
 from kschedx.safety import suspects
 from kschedx.safety.left_behind import undone_scaling
+from kschedx.snapshot.kinds import BY_TYPE, OPERATED
 
 
 def unsimulated_risks(delivery: Delivery) -> Iterator[Risk]:
@@ -22,7 +23,8 @@ def unsimulated_risks(delivery: Delivery) -> Iterator[Risk]:
         if scaling and target.before and not (scaling.why_off or scaling.drops):
             yield from undone_scaling(target.shown, scaling.now, scaling.applied, scaling.limits)
     for item in delivery.pruned:
-        if isinstance(item, Rollable) or (isinstance(item, PodOwner) and item.runs_on_schedule):
+        is_scheduled = isinstance(item, PodOwner) and item.runs_on_schedule
+        if isinstance(item, Rollable) or is_scheduled or BY_TYPE[type(item)] in OPERATED:
             name = ObjectName.of(item)
             yield Risk(RiskCode.REMOVED, name, f"{name} would be deleted")
 

@@ -6,6 +6,7 @@ from typing import Final
 from kschedx.api.workloads.workload import CHANGED_FIELDS
 from kschedx.base.record import Record, replace
 from kschedx.cluster.attachments import disks_of
+from kschedx.cluster.needs import NeedKind
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.gitops.applying import Applied
 from kschedx.deploy.gitops.targets import (
@@ -18,8 +19,8 @@ from kschedx.risks.origin import RiskOrigin
 from kschedx.risks.risk import Concern, Doubt, Risk, RiskTopic, would
 from kschedx.rows.row import Label, Row
 from kschedx.safety.assessed_rollout import AssessedRollout, OptionSearch
+from kschedx.safety.failed_starts import start_origin, start_topic
 from kschedx.safety.manifests.located import located
-from kschedx.safety.manifests.new_pods import FILLED_IN_LATER
 from kschedx.scenarios.rollout.report import RolloutOutcome, RolloutRun
 from kschedx.simulate.rollout import Rollout
 
@@ -85,8 +86,10 @@ class WrittenRollout(Record):
             RiskTopic.DEADLOCK if result.outcome is RolloutOutcome.DEADLOCK else RiskTopic.MAY_STOP
         )
         run = result.analysis.worst
-        if run.stuck_pod and (obstacle := run.world.cannot_start.get(run.stuck_pod.uid)):
-            topic = RiskTopic.UNFILLED_VALUE if obstacle[0] in FILLED_IN_LATER else topic
+        obstacle = run.world.cannot_start.get(run.stuck_pod.uid) if run.stuck_pod else None
+        if obstacle and obstacle.need in (None, NeedKind.OBJECT):
+            own, topic = start_origin(target.shown, obstacle), start_topic(obstacle)
+            origin = replace(own, outlook=origin.outlook, effects=origin.effects)
         return (risk.caused_by(topic, origin) for risk in result.assessed.assessment.risks)
 
     def _of_its_own(self) -> Iterator[Concern]:

@@ -8,7 +8,7 @@ from kschedx.cluster.references import ObjectName
 from kschedx.deploy.gitops.delivery import MUST_BE_RENDERED, UncheckedInput
 from kschedx.fixes.commands import check_output_of
 from kschedx.risks.origin import RiskOrigin
-from kschedx.risks.risk import Doubt, RiskTopic
+from kschedx.risks.risk import Doubt, DoubtCode, RiskTopic
 from kschedx.safety.advice import manual_fixes
 from kschedx.safety.manifests.context import ManifestAnalysis
 from kschedx.safety.manifests.doubts import OF_RESOURCE, not_checked
@@ -24,7 +24,8 @@ def unchecked_input(analysis: ManifestAnalysis) -> Iterator[Doubt]:
     for origin in _not_rendered(unchecked):
         yield replace(Doubt.of(replace(origin, about_input=True)), topic=RiskTopic.NOT_RENDERED)
     for origin in _skipped(unchecked, analysis.placed_by_kueue):
-        yield Doubt.of(replace(origin, about_input=True))
+        code = DoubtCode.CUSTOM_RESOURCE if origin.about == OF_RESOURCE else DoubtCode.NOT_READ
+        yield Doubt.of(replace(origin, about_input=True), code)
 
 
 def _not_rendered(unchecked: UncheckedInput) -> Iterator[RiskOrigin]:

@@ -90,7 +90,7 @@ def _pods_without_volume(applied: Applied) -> Iterator[RiskOrigin]:
     """Report pods that stay Pending because the provisioner of their claim is broken."""
     for target in applied.new_or_scaled:
         lacks = filter(None, (applied.world.cannot_start.get(p.uid) for p in applied.pods(target)))
-        if why := next((why for kind, why in lacks if kind is NeedKind.VOLUME), ""):
+        if why := next((each.clause for each in lacks if each.need is NeedKind.VOLUME), ""):
             headline = (
                 f"{'' if target.is_bare_pod else 'a pod of '}{target.shown} would stay Pending"
             )

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import enum
 from collections.abc import Hashable, Iterable, Iterator, Sequence
-from typing import Final, cast
+from typing import Final, Self, cast
 
 from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
@@ -21,7 +21,7 @@ from kschedx.cluster.placement import ZONE
 from kschedx.cluster.pod_creation import CreationRefusal
 from kschedx.cluster.readiness import WorkloadReadiness
 from kschedx.cluster.workload import has_failure_on_record
-from kschedx.risks.risk import Doubt
+from kschedx.risks.risk import Doubt, DoubtCode
 from kschedx.rows.workloads import UNSEEN_PODS
 from kschedx.scenarios.drain.kubectl import (
     BlockReason,
@@ -124,6 +124,9 @@ class Maintenance(Scenario):
     taken_by_undecided: frozenset[str] = frozenset()
     """The nodes that Pending pods of other workloads take, if it is unknown whether they fit."""
     on_progress: OnProgress = no_progress
+
+    def with_other_times(self) -> Self:
+        return replace(self, timing=self.timing.less_favourable)
 
     def simulate(self, choices: Choices | None = None) -> SimulatedMaintenance:
         """Simulate the drain or upgrade in the order of events that `choices` selects.
@@ -421,7 +424,7 @@ class _Drainer:
     def _doubts(self) -> Iterator[Doubt]:
         snapshot = self.world.snapshot
         if unseen := unseen_pods(snapshot):
-            yield Doubt(unseen, rows=(UNSEEN_PODS,))
+            yield Doubt(unseen, rows=(UNSEEN_PODS,), code=DoubtCode.NOT_READ)
         elif not snapshot.read(PodDisruptionBudget) and any(
             event.facts.get("why") == "evicted" for event in self.world.events
         ):

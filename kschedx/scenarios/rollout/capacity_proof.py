@@ -26,6 +26,7 @@ from kschedx.api.workloads.workload import Rollable
 from kschedx.base.record import Record
 from kschedx.cluster.attachments import disks_of
 from kschedx.cluster.budgets import health
+from kschedx.cluster.majority import lacks_majority
 from kschedx.cluster.mutations.addition import additions_of
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.node_view import NodeView
@@ -133,7 +134,7 @@ class CapacityProof:
         )
 
     def stays_up(self, item: Rollable) -> bool:
-        """Return whether a rollout that `proves` accepts keeps a Ready pod and its budgets."""
+        """Return whether a rollout that `proves` accepts keeps a pod, budgets and a majority."""
         pods = pods_under(Owner.of(item), self._state.store)
         down = len(pods) if item.recreates else item.max_unavailable_of(len(pods))
         if not down:
@@ -141,7 +142,8 @@ class CapacityProof:
         budgets = self._state.snapshot.all(PodDisruptionBudget)
         specs = (budgets[key].spec for live in pods[:1] for key in self._state.budgets.of(live.pod))
         needed = max([1, *(health(spec, 0, len(pods)).desired for spec in specs)])
-        return item.replaces_pods and len(pods) - down >= needed
+        left = len(pods) - down
+        return item.replaces_pods and left >= needed and not lacks_majority(item, left, len(pods))
 
     def _admits_alike(self, item: Rollable, pods: Sequence[LivePod]) -> bool:
         """Return whether admission leaves the next pod with the requests and rules of the old."""

@@ -20,6 +20,7 @@ from kschedx.base.record import replace
 from kschedx.cluster.ownership import is_part_of_workload, pods_of
 from kschedx.cluster.revisions import revisions_of, with_restart_annotation
 from kschedx.cluster.workload_progress import outdated
+from kschedx.snapshot.admission.unread_fields import as_written
 from kschedx.snapshot.kinds import ROLLED_OUT
 from kschedx.snapshot.snapshot import Snapshot
 
@@ -187,5 +188,5 @@ def _template_differences(old: PodTemplate, new: PodTemplate) -> Iterator[str]:
         yield RESTARTED
     elif hidden := now.get(CHANGED_FIELDS):
         yield f"{hidden} changed"
-    elif plain != old.spec or new.metadata != old.metadata:
+    elif plain != old.spec or as_written(new).metadata != as_written(old).metadata:
         yield "template changed"

@@ -70,7 +70,7 @@ class DeadlockCause(Record, dict=True):
         if live.terminating:
             return Summary(f"{name} {why_not_removed(rollout.world, live)}")
         if obstacle := rollout.world.cannot_start.get(live.uid):
-            return Summary(obstacle[1], symptom=f"{name} cannot start")
+            return Summary(obstacle.clause, symptom=f"{name} {obstacle.predicate}")
         for volume in rollout.blocking_volumes(live):
             return self._volume_elsewhere(live, volume)
         state = Row(Label.WHY, f"it {state_on_node(live, rollout.world)}")

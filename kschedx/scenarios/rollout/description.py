@@ -252,7 +252,7 @@ class _Description:
         if live.terminating:
             return f"is never removed: {self.world.initial.why_dead(live.node)}"
         if obstacle := self.world.cannot_start.get(live.uid):
-            return f"cannot start on {live.node}: {obstacle[1]}"
+            return f"{obstacle.predicate} on {live.node}: {obstacle.clause}"
         for volume in self.rollout.blocking_volumes(live):
             return f"cannot start on {live.node}: {volume.sentence(self.owner.namespace)}"
         return "does not become Ready"

@@ -130,7 +130,8 @@ class RolloutSummarizer(Record, dict=True):
                 return Summary(rows=(Row(Label.WHY, typo),), risks=(risk,))
             return Summary(outlook="No running pod has to be replaced.")
         is_in_table = has_table(self.effects) or 2 * end_state.ready_after < end_state.ready_before
-        if end_state.ready_after != end_state.ready_before and not is_in_table:
+        is_known = self.rollout.owner not in self.rollout.world.starts.doubts
+        if end_state.ready_after != end_state.ready_before and is_known and not is_in_table:
             pods = format_count(end_state.ready_after, "Ready pod")
             return Summary(outlook=f"{self._name} goes from {end_state.ready_before} to {pods}.")
 

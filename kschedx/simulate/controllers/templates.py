@@ -12,9 +12,16 @@ from kschedx.api.pod import Pod, PodStatus, PodTemplate
 from kschedx.api.workloads.workload import Workload
 from kschedx.base.caching import cached_for_last
 from kschedx.base.record import replace
+from kschedx.snapshot.admission.unread_fields import as_written
 from kschedx.snapshot.kinds import BY_TYPE
 
-template_hash = cached_for_last(fingerprint)
+
+@cached_for_last
+def template_hash(template: PodTemplate) -> str:
+    """Return the hash of a template. It is the same however kschedx has got to know it."""
+    return fingerprint(as_written(template))
+
+
 """Returns a hash of ten characters that identifies a template. Controllers ask at every sync."""
 
 

@@ -78,6 +78,8 @@ _SYSCTLS: Final = {
     _END: "tcp_slow_start_after_idle|tcp_notsent_lowat",
 }
 """The sysctls of net.ipv4 that are allowed before each version, besides those of earlier rows."""
+SAFE_SYSCTLS: Final = rf"kernel\.shm_rmid_forced|net\.ipv4\.({'|'.join(_SYSCTLS.values())})"
+"""A pattern for those that a kubelet of the newest release allows by default."""
 
 
 def _sysctl_rules() -> Iterator[SecurityRule]:

@@ -3,14 +3,14 @@
 Only names and keys are read, and never a value.
 
 Upstream: pkg/api/v1/pod/util.go VisitPodSecretNames, VisitPodConfigmapNames (v1.35.4).
-Differences: the Secrets of volume drivers are not read.
+Differences: none.
 """
 
 from collections.abc import Iterator
 from typing import Any, Final
 
+from kschedx.api.core import ServiceAccount
 from kschedx.api.meta import Object, Struct
-from kschedx.base.record import Record, replace
 from kschedx.snapshot.admission.pod_security import template_in
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.snapshot import Snapshot, decode_annotation
@@ -18,6 +18,12 @@ from kschedx.snapshot.snapshot import Snapshot, decode_annotation
 REQUIRES: Final = "kschedx.io/requires"
 """The annotation with the requirements of a manifest, or of a workload in a snapshot file."""
 CONFIG_KINDS: Final = ("ConfigMap", "Secret")
+DATA_FIELDS: Final = ("data", "stringData", "binaryData")
+_OF_DRIVERS: Final = (
+    "azureFile",
+    "csi.nodePublishSecretRef",
+    *(f"{name}.secretRef" for name in ("cephfs", "cinder", "flexVolume", "iscsi", "rbd")),
+)
 _ENVIRONMENT: Final = {"env": "valueFrom.{}KeyRef", "envFrom": "{}Ref"}
 
 
@@ -29,23 +35,32 @@ class Requirement(Struct, frozen=True):
     key: str = ""
     is_for_images: bool = False
     """Whether it only serves to pull images, which may be public or on the node already."""
+    may_be_replaced: bool = False
+    """Whether an edit of a saved workload may have dropped it."""
 
+    @property
+    def may_be_needless(self) -> bool:
+        return self.is_for_images or self.may_be_replaced
 
-class Lack(Record):
-    """A requirement that a change has taken away."""
-
-    requirement: Requirement
-    is_certain: bool
+    @property
+    def whole(self) -> "Requirement":
+        """The object without a key."""
+        return Requirement(self.kind, self.name)
 
     def __str__(self) -> str:
-        wanted = self.requirement
-        name = f"{wanted.kind} {wanted.name}"
-        return f"the key {wanted.key} of {name}" if wanted.key else name
+        name = f"{self.kind} {self.name}"
+        return f"the key {self.key} of {name}" if self.key else name
+
+
+def keys_in(document: Any) -> list[str]:
+    """Return the keys of a ConfigMap or a Secret."""
+    stated = (value_at(document, name) for name in DATA_FIELDS)
+    return [str(key) for data in stated if isinstance(data, dict) for key in data]
 
 
 def requirements_in(item: Object, whole: Any) -> tuple[Requirement, ...] | None:
     """Return the requirements of a pod or workload with all its fields; None without a template."""
-    spec = value_at(template_in(item, whole), "spec")
+    spec = whole if isinstance(item, ServiceAccount) else value_at(template_in(item, whole), "spec")
     if not isinstance(spec, dict):
         return None
     found: list[Requirement] = []
@@ -68,6 +83,8 @@ def _references(spec: Any, word: str) -> Iterator[Any]:
     for volume in _list(spec, "volumes"):
         for source in (volume, *_list(volume, "projected.sources")):
             yield source.get(word)
+        if word == "secret":
+            yield from (value_at(volume, path) for path in _OF_DRIVERS)
 
 
 def _list(value: Any, path: str) -> list[dict[str, Any]]:
@@ -80,17 +97,3 @@ def requirements_of(item: Object, snapshot: Snapshot) -> tuple[Requirement, ...]
     if REQUIRES in item.metadata.annotations:
         return decode_annotation(item, REQUIRES, tuple[Requirement, ...])
     return requirements_in(item, snapshot.original(item))
-
-
-def lack_of(item: Object, snapshot: Snapshot) -> Lack | None:
-    """Return what a change has taken away from the pods of an object. A certain lack is first."""
-    lacks = []
-    for wanted in (snapshot.rewritten and requirements_of(item, snapshot)) or ():
-        contents = snapshot.contents_of(wanted.kind, item.namespace, wanted.name)
-        if contents is None:
-            continue
-        if not contents.exists:
-            lacks.append(Lack(replace(wanted, key=""), not wanted.is_for_images))
-        elif wanted.key and (has_key := contents.keys.get(wanted.key, contents.others)) is not True:
-            lacks.append(Lack(wanted, is_certain=has_key is False))
-    return max(lacks, key=lambda lack: lack.is_certain, default=None)

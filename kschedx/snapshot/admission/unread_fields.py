@@ -4,10 +4,14 @@ from collections.abc import Iterator
 from functools import cache
 from typing import Any, Final, TypeVar
 
+from kschedx.api.core import ServiceAccount
 from kschedx.api.meta import Object
+from kschedx.api.pod import PodTemplate
 from kschedx.api.release import Release
 from kschedx.api.schema import rows_of
 from kschedx.api.workloads.revision import Revision
+from kschedx.api.workloads.workload import Workload
+from kschedx.base.record import replace
 from kschedx.base.words import few_names, printable
 from kschedx.snapshot.admission.pod_security import (
     SecurityLevel,
@@ -16,14 +20,24 @@ from kschedx.snapshot.admission.pod_security import (
     traits_of,
     with_traits,
 )
-from kschedx.snapshot.admission.requirements import REQUIRES, requirements_in, requirements_of
+from kschedx.snapshot.admission.requirements import (
+    REQUIRES,
+    Requirement,
+    requirements_in,
+    requirements_of,
+)
+from kschedx.snapshot.admission.start_settings import START, start_settings_in, start_settings_of
 from kschedx.snapshot.custom_resources import value_at
 from kschedx.snapshot.kinds import WITH_ORIGINAL
-from kschedx.snapshot.snapshot import Snapshot, with_annotation
+from kschedx.snapshot.snapshot import Snapshot, decode_annotation, with_annotation
 
 T = TypeVar("T", bound=Object)
+W = TypeVar("W", bound=Workload)
+IS_DRAFT: Final = "kschedx.io/draft"
+"""The annotation of a template whose image and references a pipeline may still fill in."""
 ACCOUNT: Final = "kschedx.io/service-account"
 """The annotation with the ServiceAccount that the template of a manifest names."""
+OF_WRITTEN_TEMPLATES: Final = (START, REQUIRES, ACCOUNT, IS_DRAFT)
 _UNKNOWN: Final = "kschedx.io/unknown-fields"
 """The annotation that names the unknown fields of a manifest. It is not saved."""
 _UNKNOWN_VALUES: Final = "kschedx.io/unknown-values"
@@ -44,21 +58,55 @@ def with_unread_fields(item: T, whole: Any) -> T:
         item = with_annotation(item, ACCOUNT, account)
     if (required := requirements_in(item, whole)) is not None:
         item = with_annotation(item, REQUIRES, required)
+    if (settings := start_settings_in(item, whole)) is not None:
+        item = with_annotation(item, START, settings)
     return item
+
+
+def with_start_in_template(item: W, cluster: Snapshot, *, is_draft: bool) -> W:
+    """Copy what its pods need to start into a new template, so that each revision has its own."""
+    if len(item.templates) != 1 or item.members or item.named_pods:
+        return item
+    settings, required = start_settings_of(item, cluster), requirements_of(item, cluster)
+    stated = {START: settings, REQUIRES: required, ACCOUNT: account_of(item, cluster)}
+    holder = Object(metadata=item.template.metadata)
+    for key, value in (stated | {IS_DRAFT: "true" if is_draft else None}).items():
+        holder = holder if value is None else with_annotation(holder, key, value)
+    return item.with_template(replace(item.template, metadata=holder.metadata))
+
+
+def as_written(template: PodTemplate) -> PodTemplate:
+    """Return a template without what `with_start_in_template` has added."""
+    stated = template.metadata.annotations
+    kept = {key: value for key, value in stated.items() if key not in OF_WRITTEN_TEMPLATES}
+    return replace(template, metadata=replace(template.metadata, annotations=kept))
+
+
+def added_to_saved(old: Object, new: Object, cluster: Snapshot) -> str:
+    """Return what a manifest's template has, and the annotations of a saved one lack."""
+    was, now = requirements_of(old, cluster), requirements_of(new, cluster)
+    if was is not None and not {each for each in now or () if not each.may_be_replaced} <= set(was):
+        return "references"
+    before, after = start_settings_of(old, cluster), start_settings_of(new, cluster)
+    return "start settings" if before and after and not after.stated <= before.stated else ""
 
 
 def with_edited_references(item: T, before: Any, after: Any) -> T:
     """Follow an edit of the fields that a snapshot has only as annotations."""
     if (account := account_in(item, after)) and account != account_in(item, before):
         item = with_annotation(item, ACCOUNT, account)
-    if requirements_in(item, after) != requirements_in(item, before):
-        item = with_annotation(item, REQUIRES, "")  # it may have replaced any of the saved ones
+    if (stated := requirements_in(item, after) or ()) != (requirements_in(item, before) or ()):
+        saved = decode_annotation(item, REQUIRES, tuple[Requirement, ...]) or ()
+        others = (replace(each, may_be_replaced=True) for each in saved if each not in stated)
+        item = with_annotation(item, REQUIRES, (*stated, *others))
+    if (settings := start_settings_in(item, after)) and settings != start_settings_in(item, before):
+        item = with_annotation(item, START, settings)
     return item
 
 
 def with_saved_fields(saved: Snapshot, source: Snapshot) -> Snapshot:
     """Give the workloads in `saved` those annotations, as `source` has or implies them."""
-    annotated = []
+    annotated: list[Object] = []
     for kind in WITH_ORIGINAL:
         for key, item in source.all(kind).items():
             # Revisions are many. Their own settings matter only where a level is enforced.
@@ -71,7 +119,12 @@ def with_saved_fields(saved: Snapshot, source: Snapshot) -> Snapshot:
                 stored = with_annotation(stored, REQUIRES, required)
             if account := account_of(item, source):
                 stored = with_annotation(stored, ACCOUNT, account)
+            if (settings := start_settings_of(item, source)) is not None:
+                stored = with_annotation(stored, START, settings)
             annotated.append(stored)
+    for key, item in source.all(ServiceAccount).items():
+        if required := requirements_of(item, source):
+            annotated.append(with_annotation(saved.all(ServiceAccount)[key], REQUIRES, required))
     return saved.with_objects(annotated)
 
 

@@ -84,10 +84,10 @@ def test_budget_that_selects_the_pods_of_a_job_is_checked(shop, limit, rules):
 def test_only_custom_resources_that_make_pods_are_listed(shop):
     shop.has()
     monitor = document("monitoring.coreos.com/v1", "ServiceMonitor", PROD, spec={"endpoints": []})
-    policy = document("kyverno.io/v1", "Policy", PROD, spec={"pattern": {"containers": []}})
+    policy = document("kyverno.io/v1", "Policy", PROD, spec={"pattern": {"containers": ["*"]}})
     unknown = document("example.com/v1", "Cache", PROD, spec={"nodes": [{"replicas": 2}]})
 
-    code, out = shop.ask("check", "new.yaml", new=db() + monitor + policy + unknown + DATABASE)
+    code, out = shop.ask("check", "new.yaml", new=db() + monitor + unknown + DATABASE)
 
     assert code == 0
     assert "\nNot checked: 2 objects. Nothing found in 1 other workload" in out
@@ -95,10 +95,8 @@ def test_only_custom_resources_that_make_pods_are_listed(shop):
         "Cache",
         "Cluster",
     ]
-    assert shop.ask("check", "new.yaml", new=db() + monitor + policy) == (
-        0,
-        "OK: no problems in 1 workload, checked against 1 node. Read from cluster.\n",
-    )
+    assert shop.rules(db() + monitor) == []
+    assert shop.rules(db() + policy) == ["not-checked"]  # it makes no pods, but may refuse some
 
 
 def test_summary_never_says_no_problems_if_an_object_is_not_checked(shop):
@@ -131,7 +129,7 @@ def test_fail_on_sets_the_exit_code_of_a_drain_that_is_not_checked(shop, level, 
 
     status, out = shop.ask("simulate-drain", "a", "--fail-on", level, "-o", "json", new="")
 
-    assert (status, json.loads(out)["outcome"]) == (code, "not-checked")
+    assert (status, json.loads(out.partition("\nhint: ")[0])["outcome"]) == (code, "not-checked")
 
 
 @pytest.mark.parametrize(

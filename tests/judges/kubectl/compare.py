@@ -34,7 +34,7 @@ def differences(recording, case):
         result = run(plane, before, Change((RunScript(script, plane),)))  # nothing settles
         after, ends = result.snapshot, result.ends[0].ends
         error = next((end.refusal for end in ends if end.refusal), None)
-        doubts = (why for end in ends for why in end.request.unknown)
+        doubts = (d.message for end in ends for d in end.request.doubts if d.is_about_outcome)
         if unknown := [why for why in doubts if not why.startswith("the next Job")]:  # no object
             return unknown
     if (error is None) != (case["error"] is None):

@@ -226,5 +226,8 @@ def test_nearby_objects_change_no_simulation_and_no_check(question: str, tmp_pat
         for more in ((), (LEASE, CRON_JOB, ledger, event(ledger, "Lost")))
     )
 
-    assert after == before
-    assert before.code == ("check" in question)
+    reports = [json.loads(each.out) for each in (before, after)]
+    for report in reports:  # the image of a CronJob that exists is not new
+        report.get("assessment", {}).pop("assumptions", None)
+    assert reports[0] == reports[1]
+    assert before.code == after.code == ("check" in question)

@@ -25,15 +25,18 @@ def scaled_down(policy: str, reclaim: str = "Delete") -> tuple:
 
 def lost(data: str) -> list[tuple[str, str, str]]:
     name = "StatefulSet prod/db"
-    why = f"its policy whenScaled is Delete, and the data would {data}"
+    why = f"its policy whenScaled is Delete, and {data}"
     return [("claim-deleted", name, f"{name} would lose its claim d-db-1: {why}")]
 
 
 CASES: dict[str, Case] = {
-    "a replica that takes its claim along": (*scaled_down("Delete"), lost("be deleted too")),
+    "a replica that takes its claim along": (
+        *scaled_down("Delete"),
+        lost("the volume and its data would be deleted too, as its reclaim policy is Delete"),
+    ),
     "a volume that is retained": (
         *scaled_down("Delete", "Retain"),
-        lost("stay in a released volume, which a new claim does not get"),
+        lost("the data would stay in a released volume, which a new claim does not get"),
     ),
     "a claim that is retained": (*scaled_down("Retain"), []),
 }

@@ -16,8 +16,8 @@ CASES: dict[str, Case] = {
             (
                 "never-starts",
                 "Deployment prod/x",
-                "container main of Deployment prod/x could not start: its memory limit is 512m, "
-                "and m means thousandths of a byte",
+                "a new pod of Deployment prod/x would not start: the memory limit of container "
+                "main is 512m, and m means thousandths of a byte",
             )
         ],
     ),

@@ -1,11 +1,12 @@
 """The cases of the rule replicas-reset, each with its expected findings."""
 
 from tests.check.rules.objects import Case
-from tests.check.sets import cluster, existing_set, node, workload
+from tests.check.sets import Mentions, cluster, existing_set, node, workload
 from tests.check.upgrades.objects import hpa, keda_hpa, scaled_object
 
 FOUR = node("a"), existing_set("db", "1", *"aaaa")
 DB = "StatefulSet prod/db"
+NO_MAJORITY = [("risk", DB, Mentions("only 2 of its 4 pods"))]
 
 
 def db(replicas):
@@ -40,20 +41,24 @@ CASES: dict[str, Case] = {
     "the manifests pause KEDA": (
         cluster(*FOUR, keda_hpa()),
         [db(2), scaled_object(6, paused="true")],
-        drop("2 replicas", "it stays there, because ScaledObject db is paused"),
+        drop("2 replicas", "it stays there, because ScaledObject db is paused") + NO_MAJORITY,
     ),
     "the manifests pin the lower number": (
         cluster(*FOUR, keda_hpa()),
         [db(2), scaled_object(6, **{"paused-replicas": "2"})],
-        [],
+        NO_MAJORITY,
     ),
-    "the manifests lower the maximum as well": (cluster(*FOUR, hpa()), [db(2), hpa(1, 2)], []),
+    "the manifests lower the maximum as well": (
+        cluster(*FOUR, hpa()),
+        [db(2), hpa(1, 2)],
+        NO_MAJORITY,
+    ),
     "the manifests give the HPA another workload": (
         cluster(*FOUR, hpa()),
         [db(2), hpa(target="other")],
-        [],
+        NO_MAJORITY,
     ),
     "no replicas in the manifest": (cluster(*FOUR, hpa()), [db(None)], []),
     "the number that the HPA holds": (cluster(*FOUR, hpa()), [db(4)], []),
-    "no autoscaler": (cluster(*FOUR), [db(2)], []),
+    "no autoscaler": (cluster(*FOUR), [db(2)], NO_MAJORITY),
 }

@@ -2,13 +2,20 @@
 
 from tests.check.rules.objects import TWO, Case
 from tests.check.sets import (
+    document,
     workload,
 )
 
+FIXED = {"podFixed": {"cpu": "1"}}
 CASES: dict[str, Case] = {
     "an overhead under kube-scheduler 1.11": (
         TWO,
-        [workload("Job", "x", None, "1", overhead={"cpu": "1"})],
+        [
+            document(
+                "node.k8s.io/v1", "RuntimeClass", {"name": "vm"}, handler="vm", overhead=FIXED
+            ),
+            workload("Job", "x", None, "1", runtimeClassName="vm", overhead={"cpu": "1"}),
+        ],
         [
             (
                 "unknown-field",
