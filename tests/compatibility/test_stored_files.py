@@ -34,6 +34,7 @@ SNAPSHOTS = {
     "65fb9b38/applications.json": ("65fb9b38/applications.json", 1),
     "ccd56f27/webhooks.json": ("ccd56f27/webhooks.json", 1),
     "722e4963/requirements.json": ("722e4963/requirements.json", 0),
+    "5989201b/starts.json": ("5989201b/starts.json", 0),
 }
 
 
@@ -129,6 +130,22 @@ def test_old_baseline_and_settings_are_read(
 )
 def test_requirements_of_an_old_snapshot_are_read(command: str, risk: str) -> None:
     cluster = "-f", str(FOLDER / "722e4963" / "requirements.json"), "--no-fixes"
+
+    assert risks_of(tried(cluster, f"kubectl {command}")) == {risk}
+
+
+AS_ROOT = '{"spec":{"template":{"spec":{"securityContext":{"runAsUser":0}}}}}'
+
+
+@pytest.mark.parametrize(
+    ("command", "risk"),
+    [
+        (f"patch deploy web -n app -p '{AS_ROOT}'", "stuck app/web"),  # it has runAsNonRoot
+        ("drain n4", "loss app/once"),  # its backoffLimitPerIndex is 0
+    ],
+)
+def test_start_settings_of_an_old_snapshot_are_read(command: str, risk: str) -> None:
+    cluster = "-f", str(FOLDER / "5989201b" / "starts.json"), "--no-fixes"
 
     assert risks_of(tried(cluster, f"kubectl {command}")) == {risk}
 
