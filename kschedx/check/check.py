@@ -17,7 +17,7 @@ from kschedx.deploy.gitops.delivery import (
 )
 from kschedx.deploy.gitops.targets import CHANGED, workloads_of
 from kschedx.risks.origin import NEXT_ROLLOUT, RiskOrigin
-from kschedx.risks.risk import Doubt, RiskTopic
+from kschedx.risks.risk import Doubt, RiskTopic, Verdict
 from kschedx.rows.row import Label, Row
 from kschedx.safety.assess import assess
 from kschedx.safety.assessed import Depth
@@ -131,6 +131,14 @@ def merge_both_cases(
                     place=finding.place,
                 )
                 reported = finding_of(Doubt.of(origin))
+            merged.setdefault(reported.key, reported)
+    said = {finding.key for finding in keeping}
+    for finding in (each for each in removing if each.key not in said and not is_error(each)):
+        if finding.assessment.verdict is Verdict.UNSAFE:
+            headline = f"{removals.conditions[1]}, {finding.headline}"
+            origin = RiskOrigin(finding.object, headline, finding.label, tuple(removals.rows))
+            doubt = Doubt.of(replace(origin, about="unsafe removals"), is_about_outcome=False)
+            reported = replace(finding_of(doubt), place=finding.place)
             merged.setdefault(reported.key, reported)
     return list(merged.values())
 

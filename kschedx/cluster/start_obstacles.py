@@ -70,7 +70,8 @@ def _invalid_image(pod: PodToStart) -> Iterator[StartObstacle]:
     """Upstream: pkg/util/parsers/parsers.go ParseImageName, with distribution/reference."""
     for each in (*pod.spec.init_containers, *pod.spec.containers):
         if each.image and not _IMAGE.fullmatch(each.image):
-            clause = f'the image "{printable(each.image[:200])}" has no valid name'
+            without_password = re.sub(r"//.*@", "//", each.image[:200])
+            clause = f'the image "{printable(without_password)}" has no valid name'
             yield StartObstacle(clause, container=each.name, path=("image",))
 
 

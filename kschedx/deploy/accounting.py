@@ -16,7 +16,7 @@ from kschedx.base.words import few_names
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.kind_roles import KindRole, role_of_write
 from kschedx.deploy.treatments import Treatment, treatment_at
-from kschedx.ecosystem.custom_resources import SECRET_NAMES, purpose_of, text_at
+from kschedx.ecosystem.custom_resources import SECRET_NAMES, Purpose, purpose_of, text_at
 from kschedx.risks.risk import Doubt, DoubtCode
 from kschedx.snapshot.allow_list import ANNOTATIONS
 from kschedx.snapshot.custom_resources import value_at
@@ -133,10 +133,19 @@ def deletion_doubts(write: Write, cluster: Snapshot) -> Iterator[Doubt]:
     if role is KindRole.MAY_CHANGE_PODS:
         message = f"what the deletion of {which} does to pods is not simulated"
         yield Doubt(message, code=_code_of_kind(name), objects=(name,))
+    elif role is KindRole.OTHER and _may_own_objects(write):
+        message = f"the change deletes {which}, and what goes with it is not simulated"
+        yield Doubt(message, is_about_outcome=False, code=_code_of_kind(name), objects=(name,))
     elif role in _OF_DELETION:
         code, what = _OF_DELETION[role]
         message = f"the change deletes {which}, and {what} is not simulated"
         yield Doubt(message, is_about_outcome=False, code=code, objects=(name,))
+
+
+def _may_own_objects(write: Write) -> bool:
+    """Return whether a custom resource makes a Secret, or is not known to make nothing."""
+    kind, _, group = write.name.kind.partition(".")
+    return bool(group) and purpose_of(group, kind) is not Purpose.RUNS_NO_PODS
 
 
 def _code_of_kind(name: ObjectName) -> DoubtCode:

@@ -90,7 +90,7 @@ def _if_never_ready(old: Object, new: Object, before: Snapshot) -> str:
     if settings is None:
         return f"If a new pod never becomes Ready, {serving}"
     if not settings.has_probe:
-        return "It has no readiness probe, so pods that start and then fail replace all old ones"
+        return "Without a readiness probe, pods that start and then fail replace all old ones"
     return f"If not, {serving}"
 
 

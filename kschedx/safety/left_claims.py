@@ -9,7 +9,7 @@ from kschedx.cluster.claims import named_claims
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
 from kschedx.deploy.gitops.applying import Applied
-from kschedx.deploy.gitops.targets import CHANGED, NEW, Target, image_repositories
+from kschedx.deploy.gitops.targets import Target, image_repositories
 from kschedx.risks.origin import RiskOrigin
 from kschedx.risks.risk import Risk, RiskCode, RiskTopic
 from kschedx.safety import suspects
@@ -20,7 +20,7 @@ from kschedx.snapshot.snapshot import Snapshot
 def left_claims(applied: Applied) -> Iterator[Risk]:
     """Yield them, also if the workload gets another name. A deleted claim is a worse risk."""
     before, after = applied.before, applied.world.snapshot
-    for target in (each for each in applied.targets if each.change in (NEW, CHANGED)):
+    for target in (each for each in applied.targets if each.item is not each.before):
         if (new := target.rollable) is None or not new.desired_pods:
             continue
         for old in _earlier_versions(target, applied):
@@ -50,7 +50,9 @@ def _earlier_versions(target: Target, applied: Applied) -> Iterator[Rollable]:
 
 def _claim_names(item: Rollable) -> list[str]:
     """Return the claims of its first pod."""
-    own = (f"{each.metadata.name}-{item.name}-0" for each in item.claim_templates)
+    own = (
+        f"{each.metadata.name}-{item.name}-{item.first_ordinal}" for each in item.claim_templates
+    )
     return [*named_claims(item.template.spec), *own]
 
 
