@@ -32,6 +32,7 @@ from kschedx.reports.check import CheckReport
 from kschedx.risks.risk import RiskTopic, Verdict
 from kschedx.safety.assessed import Depth
 from kschedx.safety.assumptions import assumptions_of
+from kschedx.safety.dry_runs import dry_run_notes
 from kschedx.safety.manifests.additions import assumed_additions
 from kschedx.snapshot.files.manifests import Manifests
 from kschedx.snapshot.snapshot import Snapshot, Source
@@ -93,6 +94,9 @@ def check(  # noqa: PLR0913
         *setup.scheduler.doubts,
         *delivery.limits(failing),
         *unseen_deletions(change, snapshot),
+        *dry_run_notes(
+            list(delivery.sync.writes.values()), snapshot, deletes=bool(delivery.pruned)
+        ),
         *(() if failing or not applied.targets else assumed_no_quota(snapshot)),
         *assumed_additions(applied, reported),
     )

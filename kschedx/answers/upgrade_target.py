@@ -13,6 +13,7 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.workloads.named_pods import NamedPods
 from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import Rollable
+from kschedx.apiserver.write import Write
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.base.record import Record, replace
 from kschedx.base.similar import closest_names, did_you_mean
@@ -393,6 +394,29 @@ def simulate_change(
     if change.to is None:
         assert old is not None
         new = _changed(old, change, snapshot)
+        if snapshot.dry_runs is not None:
+            from kschedx.answers.written_objects import as_asked
+
+            new, write = as_asked(old, new, snapshot, setup)
+            options = replace(options, writes=[write])
         also = tuple(user.with_template(new.template) for user in users)
         return simulate_upgrade(snapshot, [new], setup, replace(options, also=options.also + also))
     return simulate_manifests(snapshot, setup, change.to, Selection(old, edit), options)
+
+
+def writes_of_change(
+    snapshot: Snapshot,
+    setup: Setup,
+    workload: tuple[str | None, str | None],
+    change: RequestedChange,
+) -> Sequence[Write]:
+    """Return the writes that `simulate_change` would make, without a simulation."""
+    from kschedx.answers.written_objects import write_of_edit, writes_of_manifests
+
+    if change.to is not None:
+        return writes_of_manifests(snapshot, change.to, setup)
+    try:
+        old = find_workload(snapshot, workload[0] or "", workload[1])
+        return [write_of_edit(old, _changed(old, change, snapshot), snapshot, setup)]
+    except KschedxError:  # the answer says why, or is about an operator's resource
+        return ()

@@ -70,6 +70,8 @@ class Method(Record, kw_only=True):
     """None for the tool that has applied the object last."""
     server_side: bool | None = None
     """Whether it applies server-side; None if it does as the last time."""
+    creates: bool = False
+    """Whether the request fails if the object exists."""
     replaces: bool = False
     """Whether the manifest takes the place of the object, instead of being merged into it."""
     is_strict: bool = False

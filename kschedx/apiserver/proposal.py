@@ -7,6 +7,7 @@ from kschedx.api.meta import Object
 from kschedx.api.release import Release
 from kschedx.api.schema import Value
 from kschedx.api.workloads.workload import runs_to_completion
+from kschedx.apiserver.apply import Method
 from kschedx.apiserver.differences import NOT_FROM_MANIFESTS, FieldChange, differences
 from kschedx.apiserver.documents import as_stated, as_stored, as_typed
 from kschedx.apiserver.named import Named
@@ -36,8 +37,7 @@ class Proposal(Record, kw_only=True):
     """Whether `before` also has the fields that scheduling does not read."""
     knows_owners: bool = True
     """Whether it is known which fields the last apply has set."""
-    may_fill_in: bool = False
-    """Whether the manifest may get other values in place of its variables."""
+    method: Method = Method()
     new: Object | None = None
     """`after` in its type; None if snapshots do not hold the kind. `typed` fills it in."""
     update: Update | None = None
@@ -46,6 +46,11 @@ class Proposal(Record, kw_only=True):
     def __repr__(self) -> str:
         """Show no value, which may be secret."""
         return f"Proposal({self.named})"
+
+    @property
+    def may_fill_in(self) -> bool:
+        """Whether the manifest may get other values in place of its variables."""
+        return self.method.may_fill_in
 
     @property
     def manifest(self) -> Value | None:

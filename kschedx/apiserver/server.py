@@ -26,6 +26,7 @@ from kschedx.apiserver.documents import (
     pod_spec_in,
     with_last_applied,
 )
+from kschedx.apiserver.dry_run import question_for, with_answer, with_real_pod
 from kschedx.apiserver.errors import RefusedError
 from kschedx.apiserver.fields import SchemaCheck
 from kschedx.apiserver.known import Known, KnownObjects
@@ -34,9 +35,10 @@ from kschedx.apiserver.proposal import Proposal
 from kschedx.apiserver.revisions import Revisions
 from kschedx.apiserver.validation import as_invalid, is_placeholder, problems_of
 from kschedx.apiserver.workload_updates import as_saved
-from kschedx.apiserver.write import Write, schema_in
+from kschedx.apiserver.write import DryRunResult, Write, schema_in
 from kschedx.base.errors import KschedxError
 from kschedx.base.record import replace
+from kschedx.cluster.ownership import templates_of
 from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import KUBECTL
 from kschedx.snapshot.admission.field_owners import FieldOwners
@@ -63,6 +65,10 @@ class Server:
         self.revisions = Revisions(snapshot)
         self.leaving: Collection[ObjectName] = ()
         """The objects that the tool may delete before it writes the others."""
+        self.touched: set[ObjectName] = set()
+        """The objects that the real server, which is sent only dry runs, has in another state."""
+        self.deleted: frozenset[ObjectName] = frozenset()
+        """Those of them that an earlier step has deleted."""
         self._orphaned: dict[ObjectName, tuple[Object, Known]] = {}
         """The workloads that were deleted without their pods, which a new one adopts."""
 
@@ -70,7 +76,7 @@ class Server:
         """Return a server whose writes do not reach this one."""
         other = copy.copy(self)
         other.known, other.revisions = self.known.copy(), self.revisions.copy()
-        other._orphaned = dict(self._orphaned)
+        other._orphaned, other.touched = dict(self._orphaned), set(self.touched)
         return other
 
     def stored(self, named: Named) -> Object | None:
@@ -102,7 +108,8 @@ class Server:
         """Store a new object. Raises RefusedError if it exists."""
         if self._find(named) is not None:
             raise RefusedError(f"{named.address} exists already")
-        return self._write(named, method, None, is_applied=method.server_side is False)
+        creating = replace(method, creates=True)
+        return self._write(named, creating, None, is_applied=method.server_side is False)
 
     def apply(self, named: Named, method: Method, last: Value | None = None) -> Write:
         """Create or update an object from its manifest. `last` is the one before, if known."""
@@ -159,6 +166,8 @@ class Server:
         else:
             self.revisions.forget(name)
         self.known.forget(name)
+        self.touched.add(name)
+        self.deleted |= {name}
         if old is not None:
             self.snapshot = self.snapshot.without_object(type(old), key_of(old))
         return Write(old, None, named, known.document if known else None, orphans=orphans)
@@ -277,7 +286,21 @@ class Server:
         )
         if write.is_compared and not (write.changes_spec or write.changes):
             write = replace(write, new=write.old)
+        if not (self.first.dry_runs is None or write.refusals or write.is_unchanged):
+            write = self._asked(write, proposal)
         return write if write.refusals else self._stored(write, proposal)
+
+    def _asked(self, write: Write, proposal: Proposal) -> Write:
+        """Return the write with the real server's answer, or with the question for it."""
+        earlier = {name.kind for name in self.touched if name != write.name or write.old is None}
+        earlier |= {f"deleted {name}" for name in self.deleted}
+        self.touched.add(write.name)
+        if (question := question_for(write, proposal, self.first, self.snapshot)) is None:
+            return write
+        question = replace(question, verb="create") if write.name in self.deleted else question
+        if (answer := (self.first.dry_runs or {}).get(question.key)) is None:
+            return replace(write, dry_run=DryRunResult(question=question))
+        return with_answer(write, question, answer, earlier)
 
     def _stored(self, write: Write, proposal: Proposal) -> Write:
         old, new = proposal.old, write.new
@@ -291,6 +314,11 @@ class Server:
             new = self.revisions.add(old, new, (proposal.before, proposal.after), with_start)
         elif isinstance(new, Workload) and old is None:
             new = with_start(new)
+        is_rolled_out = isinstance(new, Workload) and (
+            old is None or templates_of(old) != new.templates
+        )
+        if isinstance(new, Workload) and is_rolled_out and write.dry_run.is_accepted:
+            new = with_real_pod(new, write.dry_run)
         of_pods = (each for each in write.problems if each.fault is Fault.OF_PODS and each.path)
         if isinstance(new, Workload) and (invalid := next(of_pods, None)):
             new = new.with_template_annotation(INVALID_POD, invalid.message)
@@ -308,7 +336,7 @@ def _proposed(
 ) -> tuple[Proposal, Apply | None]:
     """Return the version that a manifest makes of an object, and the apply if it is an update."""
     (old, known, owners), manifest = stored, dict(named.manifest or {})
-    proposal, apply = Proposal(named=named, after=manifest, may_fill_in=method.may_fill_in), None
+    proposal, apply = Proposal(named=named, after=manifest, method=method, last=last), None
     if known is not None:
         apply = Apply(manifest, known.document, last, owners, method, named.type, known.is_whole)
         proposal = replace(

@@ -1,8 +1,10 @@
 """Write: what one request makes of one object."""
 
 from collections.abc import Callable
+from typing import Any
 
 from kschedx.api.meta import Object
+from kschedx.api.pod import Pod
 from kschedx.api.schema import Schema, Value, schema_of
 from kschedx.api.validation import Fault, InvalidField
 from kschedx.api.workloads.workload import Rollable, Workload
@@ -12,6 +14,20 @@ from kschedx.base.record import Record, replace
 from kschedx.cluster.references import ObjectName
 from kschedx.snapshot.allow_list import apply_allow_list
 from kschedx.snapshot.kinds import APPLIED
+
+
+class DryRunResult(Record):
+    """What the real server says to a write, apart from a refusal of the object."""
+
+    is_accepted: bool = False
+    doubt: str = ""
+    """A clause on why its reply is no answer."""
+    warnings: tuple[str, ...] = ()
+    pod_refusal: str = ""
+    pod: Pod | None = None
+    """A new pod of the workload, as admission has left it."""
+    question: Any = None
+    """The `DryRunQuestion`, if it has not been sent."""
 
 
 class Write(Record):
@@ -38,6 +54,7 @@ class Write(Record):
     """Whether a value has a wrong type, which `new` then lacks, or is encrypted."""
     orphans: bool = False
     """Whether a deletion leaves what the object owns."""
+    dry_run: DryRunResult = DryRunResult()
 
     def __repr__(self) -> str:
         """Show no value, which may be secret."""

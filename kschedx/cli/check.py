@@ -22,6 +22,7 @@ from kschedx.cli.live_cluster import add_cluster_options
 from kschedx.cli.options import (
     ACCEPT_HELP,
     PRUNE_HELP,
+    AskingOptions,
     AutoscalerOptions,
     Details,
     Display,
@@ -216,6 +217,7 @@ def check(
     ] = None,
     rendering: RenderingOptions,
     sources: Sources,
+    asking: AskingOptions,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None,
@@ -255,6 +257,7 @@ def check(
         raise no_manifests(sources.filenames or ())
     if no_cluster and sources.filenames:
         raise UsageError("options-contradict", "-f cannot be used with --no-cluster")
+    asking.refuse({"-f": sources.filenames, "--no-cluster": no_cluster})
     if nodes is not None and not no_cluster:
         raise UsageError("options-contradict", "--nodes can be used only with --no-cluster")
     later = (*(sources.filenames or ()), *(sources.with_files or ()))
@@ -291,6 +294,7 @@ def check(
         skips_others=skip_other_files,
         stdin_as=stdin_filename,
         options=options,
+        asking=asking,
     )
     try:
         report, patch = run.answer(rendering)

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Final
 from kschedx.answers.check import check
 from kschedx.answers.setup import Setup
 from kschedx.answers.uncertain_errors import UNDEPLOYED, for_any_number_of_nodes, with_warnings
+from kschedx.answers.written_objects import writes_of_manifests
 from kschedx.api.release import Release
 from kschedx.apiserver.api_versions import not_served
 from kschedx.base.errors import KschedxError
@@ -20,7 +21,7 @@ from kschedx.check.findings import Finding
 from kschedx.check.rules import RULE_OF_TOPIC
 from kschedx.check.settings import CheckSettings
 from kschedx.cli.live_cluster import LiveCluster
-from kschedx.cli.options import AutoscalerOptions, Display, RenderingOptions, Sources
+from kschedx.cli.options import AskingOptions, AutoscalerOptions, Display, RenderingOptions, Sources
 from kschedx.cli.progress import progress_bar
 from kschedx.cli.reading import max_bytes, read, reading_bar, stated_release
 from kschedx.deploy.gitops.delivery import ManifestChange
@@ -60,6 +61,7 @@ class CheckRun(Record, dict=True):
     stdin_as: str | None
     options: Sequence[str]
     """The options that a suggested command repeats."""
+    asking: AskingOptions
 
     @property
     def snapshot(self) -> Snapshot | None:
@@ -167,12 +169,21 @@ class CheckRun(Record, dict=True):
                 return report, None
             from kschedx.answers.repository_patch import repository_patch
 
-            return report, repository_patch(rendered, reports, self._check)
+            return report, repository_patch(rendered, reports, partial(self._check, asks=False))
 
     def _check(
-        self, change: ManifestChange, cluster: tuple[Snapshot, Setup] | None = None
+        self,
+        change: ManifestChange,
+        cluster: tuple[Snapshot, Setup] | None = None,
+        *,
+        asks: bool = True,
     ) -> CheckReport:
         snapshot, setup = cluster or self._cluster_for(change, quiet=True)
+        if asks:
+            find_writes = partial(writes_of_manifests, change=change, setup=setup)
+            snapshot = self._live.ask(
+                self.asking, snapshot, find_writes, self.display._replace(quiet=True)
+            )
         report = check(snapshot, change, setup, self.settings, self.accepted)
         if not self.guesses_nodes:
             return report

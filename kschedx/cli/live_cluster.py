@@ -7,7 +7,7 @@ While `why` reads the cluster, another thread imports the code of the answer. On
 import math
 import re
 import sys
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from functools import cached_property
 from importlib import import_module
@@ -16,12 +16,13 @@ from typing import TYPE_CHECKING, TypeVar
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.kubectl_options import overrides_of
-from kschedx.cli.options import Display, Sources, parse_duration
+from kschedx.cli.options import AskingOptions, Display, Sources, parse_duration
 from kschedx.cli.progress import progress_bar
 
 if TYPE_CHECKING:
     from kschedx.api.meta import Object
     from kschedx.api.pod import Pod
+    from kschedx.apiserver.write import Write
     from kschedx.cluster.views import ClusterView, ViewBuilder
     from kschedx.schedulers.choice import SchedulerChoice
     from kschedx.snapshot.live.access import Access
@@ -97,6 +98,23 @@ class LiveCluster:
             cluster.close()
         names = cloud_names(self.access.target)
         return replace(snapshot, context_namespace=self.namespace, cloud_names=names)
+
+    def ask(
+        self,
+        options: AskingOptions,
+        snapshot: "Snapshot",
+        find_writes: "Callable[[Snapshot], Sequence[Write]]",
+        display: Display,
+    ) -> "Snapshot":
+        """Return the snapshot with what the options allow to ask about a change's writes."""
+        if options == AskingOptions():
+            return snapshot
+        from kschedx.cli.asking import with_answers
+
+        with progress_bar(
+            sys.stderr, "asking the server", quiet=display.quiet, in_logs=True
+        ) as bar:
+            return with_answers(snapshot, find_writes, options, self.access, bar)
 
 
 def add_cluster_options(report: Report, sources: Sources) -> Report:

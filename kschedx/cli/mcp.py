@@ -8,6 +8,7 @@ import typer
 
 from kschedx.base.errors import KschedxError
 from kschedx.cli.options import (
+    AskingOptions,
     AutoscalerOptions,
     Display,
     Sources,
@@ -21,6 +22,7 @@ from kschedx.cli.rereading import Rereader
 def mcp(
     *,
     sources: Sources,
+    asking: AskingOptions,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None, namespace_option(help="The namespace to use in place of that of the context.")
@@ -35,7 +37,7 @@ def mcp(
 
     A client of the Model Context Protocol (MCP) starts this command and talks to it over standard
     input and output. The tools are why, pending, preempt, simulate_upgrade, drain, check, try,
-    failure and max. They only read the cluster or the files.
+    failure and max. They never change the cluster.
     The manual's page on AI agents has the settings of common clients.
 
     Examples:
@@ -51,7 +53,8 @@ def mcp(
                 "pipx install --force '.[mcp]'"
             ),
         )
-    cluster = Rereader(sources, display, autoscaler)
+    asking.refuse({"-f": sources.filenames})
+    cluster = Rereader(sources, display, autoscaler, asking)
     if sys.stdin.isatty() and not display.quiet:
         print("note: waiting for an MCP client: see kschedx mcp -h", file=sys.stderr)  # noqa: T201
     from kschedx.cli.mcp_tools import create_server

@@ -22,8 +22,9 @@ from kschedx.answers.script import try_script
 from kschedx.answers.setup import Setup
 from kschedx.answers.upgrade import UpgradeOptions
 from kschedx.answers.upgrade_list import simulate_all
-from kschedx.answers.upgrade_target import RequestedChange, simulate_change
+from kschedx.answers.upgrade_target import RequestedChange, simulate_change, writes_of_change
 from kschedx.answers.why import WhyQuestion, why
+from kschedx.answers.written_objects import writes_of_manifests, writes_of_script
 from kschedx.api.meta import DEFAULT_NAMESPACE
 from kschedx.api.selectors import parse_selector_text
 from kschedx.base.errors import KschedxError
@@ -231,6 +232,9 @@ class Tools:
                 replicas=replicas,
                 to=_change(manifests, base, namespace, snapshot) if manifests else None,
             )
+            snapshot = self._cluster.ask(
+                snapshot, lambda s: writes_of_change(s, setup, (workload, namespace), change)
+            )
             return simulate_change(
                 snapshot, setup, (workload, namespace), change, UpgradeOptions(policies=False)
             )
@@ -297,6 +301,7 @@ class Tools:
             change = _change(manifests, base, namespace, snapshot)
             if change.manifests.nothing_to_check:
                 raise KschedxError("nothing-to-check", "the manifests have no workload to check")
+            snapshot = self._cluster.ask(snapshot, lambda s: writes_of_manifests(s, change, setup))
             return check(snapshot, change, setup)
 
         idea = _Idea(with_objects, without_objects, namespace)
@@ -333,6 +338,7 @@ class Tools:
             script = read_script(commands, readers if self._renders else None)
             self._require_own_cluster(script)
             chosen = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
+            chosen = self._cluster.ask(chosen, lambda s: writes_of_script(s, script, setup))
             return try_script(chosen, script, setup, UpgradeOptions())
 
         idea = _Idea(with_objects, without_objects, namespace)

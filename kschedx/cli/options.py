@@ -3,7 +3,7 @@
 import enum
 import functools
 import inspect
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from typing import Annotated, Any, Final, NamedTuple, TypeVar
 
 import typer
@@ -248,6 +248,45 @@ class Sources(NamedTuple):
             "--scheduler legacy, or the actions and tiers of Volcano.",
         ),
     ] = None
+
+
+class DryRun(enum.StrEnum):
+    """The values of --dry-run."""
+
+    NONE = "none"
+    SERVER = "server"
+
+
+class AskingOptions(NamedTuple):
+    """Options that let kschedx ask a live cluster about a change. Only a command line has them."""
+
+    dry_run: Annotated[
+        DryRun,
+        cluster_option(
+            "--dry-run",
+            help="With server, send each changed object and one of its pods to the API server as "
+            "a dry run, which tests policies, webhooks and your rights.",
+        ),
+    ] = DryRun.NONE
+    read_keys: Annotated[
+        bool,
+        cluster_option(
+            "--read-keys",
+            help="Read the Secrets and ConfigMaps that the changed pods newly need, and keep only "
+            "the names of their keys.",
+        ),
+    ] = False
+
+    @property
+    def asks_server(self) -> bool:
+        return self.dry_run is DryRun.SERVER
+
+    def refuse(self, others: Mapping[str, object]) -> None:
+        """Raise UsageError if one of them is given, and one of these other options has a value."""
+        other = next((name for name, value in others.items() if value), None)
+        if other and (self.asks_server or self.read_keys):
+            own = "--dry-run=server" if self.asks_server else "--read-keys"
+            raise UsageError("options-contradict", f"{own} cannot be used with {other}")
 
 
 class AutoscalerOptions(NamedTuple):

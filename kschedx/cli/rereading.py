@@ -1,18 +1,20 @@
 """Rereads the cluster for long-running commands, such as `watch` and `mcp`."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from kschedx.apiserver.write import Write
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli import garbage_collection
 from kschedx.cli.live_cluster import LiveCluster
-from kschedx.cli.options import AutoscalerOptions, Display, Sources
+from kschedx.cli.options import AskingOptions, AutoscalerOptions, Display, Sources
 from kschedx.cli.reading import Events, Input, read
 
 if TYPE_CHECKING:
     from kschedx.answers.setup import Setup
+    from kschedx.apiserver.write import Write
     from kschedx.snapshot.snapshot import Snapshot
 
 _FileState = tuple[str, int, int]
@@ -22,7 +24,13 @@ _FileState = tuple[str, int, int]
 class Rereader:
     """A reader that can read the same files or live cluster repeatedly."""
 
-    def __init__(self, sources: Sources, display: Display, autoscaler: AutoscalerOptions) -> None:
+    def __init__(
+        self,
+        sources: Sources,
+        display: Display,
+        autoscaler: AutoscalerOptions,
+        asking: AskingOptions | None = None,
+    ) -> None:
         self._files = tuple(sources.filenames or ())
         self._with_files = tuple(sources.with_files or ())
         if "-" in (*self._files, *self._with_files):
@@ -32,12 +40,20 @@ class Rereader:
                 hint="save it to a file and use -f FILE",
             )
         self.sources, self._display, self._autoscaler = sources, display, autoscaler
-        self._cluster = LiveCluster(sources)
+        self._cluster, self._asking = LiveCluster(sources), asking or AskingOptions()
         with suppress(KschedxError):  # reading reports it
             self.name  # noqa: B018 - the context is that of the start, not of the first question
         self._read: tuple[_FileState, ...] | None = None
         self.source = ""
         """What was read last, such as "context prod" or "cluster.json"."""
+
+    def ask(
+        self, snapshot: "Snapshot", find_writes: "Callable[[Snapshot], Sequence[Write]]"
+    ) -> "Snapshot":
+        """Return the snapshot with what the command line allows to ask about a change."""
+        return self._cluster.ask(
+            self._asking, snapshot, find_writes, self._display._replace(quiet=True)
+        )
 
     @property
     def live(self) -> bool:

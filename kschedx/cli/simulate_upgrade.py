@@ -11,10 +11,12 @@ import typer
 from kschedx.base.errors import UsageError
 from kschedx.cli.completion import complete_workload
 from kschedx.cli.kubectl_options import hidden_option
+from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import (
     PRUNE_HELP,
     Accept,
     AllNamespaces,
+    AskingOptions,
     AutoscalerOptions,
     Details,
     Display,
@@ -39,6 +41,7 @@ from kschedx.cli.simulation_output import (
 if TYPE_CHECKING:
     from kschedx.answers.maximum import RequestedMaximum
     from kschedx.cluster.clock import Timing
+    from kschedx.deploy.gitops.delivery import ManifestChange
     from kschedx.reports.upgrade import RolloutList, RolloutReport
 
 MAX: Final = "max"
@@ -206,6 +209,7 @@ def simulate_upgrade(
     stop_seconds: StopSeconds = None,
     start_seconds: StartSeconds = 10,
     sources: Sources,
+    asking: AskingOptions,
     autoscaler: AutoscalerOptions,
     namespace: Namespace = None,
     all_namespaces: AllNamespaces = False,
@@ -237,6 +241,10 @@ def simulate_upgrade(
     writing.validate(no_fixes=no_fixes)
     if to is None and (base or prune is not None):
         raise _contradiction("--base, --prune and --no-prune need --to")
+    is_max = replicas == MAX or any(f"={MAX}" in text for text in requests or ())
+    asking.refuse(
+        {"-f": sources.filenames, "--all": every, "--nodes": node_upgrade.nodes, MAX: is_max}
+    )
     if node_upgrade.nodes is not None:
         if every or target is not None or image or requests or to or replicas is not None:
             raise _contradiction("--nodes cannot be used with a workload or a change")
@@ -251,7 +259,7 @@ def simulate_upgrade(
     _check_workload(target, to, every=every, changes=changes, fix=fix)
     namespace = None if all_namespaces else namespace
     count = parse_replicas(replicas)
-    if replicas == MAX or any(f"={MAX}" in text for text in requests or ()):
+    if is_max:
         if to is not None or never_ready or fix is not None or order is not Order.BOTH:
             raise _contradiction(f"{MAX} cannot be used with --to, --never-ready, --order or --fix")
         asked = parse_maximum(image or (), requests or (), replicas)
@@ -264,15 +272,16 @@ def simulate_upgrade(
             output=writing,
         )
     refuse_stdin_twice([to or "", *(base or ()), *(sources.filenames or ())])
-    snapshot, setup = read(sources, display, autoscaler, namespace=namespace, writes=bool(to))
+    live = LiveCluster(sources)
+    snapshot, setup = read(
+        sources, display, autoscaler, namespace=namespace, live=live, writes=bool(to)
+    )
     from kschedx.answers.upgrade import UpgradeOptions
     from kschedx.answers.upgrade_list import simulate_all
-    from kschedx.answers.upgrade_target import RequestedChange, simulate_change
+    from kschedx.answers.upgrade_target import RequestedChange, simulate_change, writes_of_change
     from kschedx.cli.processes import spread
-    from kschedx.deploy.gitops.delivery import ManifestChange
     from kschedx.reports.cards.upgrade import rollout_card
     from kschedx.reports.settled import ignore_unfinished
-    from kschedx.snapshot.files.manifests import read_manifests
 
     writer = writing.writer(snapshot, sources, setup.source)
     is_one = not every and to is None  # otherwise, the answer sums up several simulations
@@ -292,26 +301,41 @@ def simulate_upgrade(
                 snapshot, setup, options, namespace, on_progress
             )
     else:
-        manifests = None
-        if to is not None:
-            with reading_bar((to, *(base or ())), display) as on_read:
-                manifests_in = functools.partial(
-                    read_manifests,
-                    namespace=namespace or snapshot.context_namespace,
-                    max_bytes=max_bytes(sources),
-                    on_read=on_read,
-                )
-                last = manifests_in(base) if base else None
-                manifests = ManifestChange(manifests_in((to,)), last, prune)
+        place = namespace or snapshot.context_namespace
         change = RequestedChange(
             images=[parse_image(text) for text in image or ()],
             requests=[parse_requests(text) for text in requests or ()],
             replicas=count,
-            to=manifests,
+            to=_read_change(to, base, prune, place, (sources, display)) if to is not None else None,
+        )
+        snapshot = live.ask(
+            asking,
+            snapshot,
+            lambda s: writes_of_change(s, setup, (target, namespace), change),
+            display,
         )
         with writer.progress("simulating"):
             report = simulate_change(snapshot, setup, (target, namespace), change, options)
     return writing.write(report, sources, writer)
+
+
+def _read_change(
+    to: str,
+    base: Sequence[str] | None,
+    prune: bool | None,
+    namespace: str | None,
+    options: tuple[Sources, Display],
+) -> "ManifestChange":
+    from kschedx.deploy.gitops.delivery import ManifestChange
+    from kschedx.snapshot.files.manifests import read_manifests
+
+    sources, display = options
+    with reading_bar((to, *(base or ())), display) as on_read:
+        manifests_in = functools.partial(
+            read_manifests, namespace=namespace, max_bytes=max_bytes(sources), on_read=on_read
+        )
+        last = manifests_in(base) if base else None
+        return ManifestChange(manifests_in((to,)), last, prune)
 
 
 def _find_maximum(

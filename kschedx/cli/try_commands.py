@@ -11,8 +11,10 @@ import typer
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli.command_line import ARGUMENTS
 from kschedx.cli.completion import complete_namespace, complete_tried
+from kschedx.cli.live_cluster import LiveCluster
 from kschedx.cli.options import (
     Accept,
+    AskingOptions,
     AutoscalerOptions,
     Details,
     Display,
@@ -71,6 +73,7 @@ def try_commands(
     no_fixes: NoFixes = False,
     fix: FixNumber = None,
     sources: Sources,
+    asking: AskingOptions,
     autoscaler: AutoscalerOptions,
     namespace: Annotated[
         str | None,
@@ -102,19 +105,25 @@ def try_commands(
     writing = SimulationOutput(output, details, fix, strictness_of(fail_on, accept), display)
     writing.validate(no_fixes=no_fixes)
     timing = timing_of(stop_seconds, start_seconds)
+    asking.refuse({"-f": sources.filenames})
     programs = ScriptPrograms(sources, may_download=download)
     script = _read_script(words or (), env or (), sources, programs)
     if not sources.filenames:
         sources = sources._replace(context=script.context, kubeconfig=script.kubeconfig)
     own = ARGUMENTS.get()
     ARGUMENTS.set([word for word in own[: own.index("--") if "--" in own else None] if word != "-"])
-    snapshot, setup = read(sources, display, autoscaler, namespace=namespace, writes=True)
+    live = LiveCluster(sources)
+    snapshot, setup = read(
+        sources, display, autoscaler, namespace=namespace, live=live, writes=True
+    )
     from kschedx.answers.script import try_script
     from kschedx.answers.upgrade import UpgradeOptions
+    from kschedx.answers.written_objects import writes_of_script
     from kschedx.base.record import replace
     from kschedx.reports.cards.what_if import what_if_card
 
     snapshot = replace(snapshot, context_namespace=namespace or snapshot.context_namespace)
+    snapshot = live.ask(asking, snapshot, lambda s: writes_of_script(s, script, setup), display)
     writer = writing.writer(snapshot, sources, setup.source)
     with writer.progress("simulating"):
         options = UpgradeOptions(

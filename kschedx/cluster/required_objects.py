@@ -43,7 +43,11 @@ class RequiredObjects(Record, dict=True):
                 lacking, words = found
                 is_certain = words in (_DELETED, _ABSENT) and not wanted.may_be_needless
                 yield StartObstacle(
-                    words.format(lacking), NeedKind.OBJECT, is_certain, requirement=lacking
+                    words.format(lacking),
+                    NeedKind.OBJECT,
+                    is_certain,
+                    requirement=lacking,
+                    is_unread=words == _NOT_KNOWN,
                 )
 
     def _required(self) -> Iterator[Requirement]:
@@ -75,12 +79,15 @@ class RequiredObjects(Record, dict=True):
 
     def _lack_in_input(self, wanted: Requirement) -> tuple[Requirement, str] | None:
         cluster, namespace = self.cluster, self.source.namespace
-        document = cluster.unread_object(wanted.kind, namespace, wanted.name)
-        if document is not None and (not wanted.key or wanted.key in keys_in(document)):
+        address = wanted.kind, namespace, wanted.name
+        document = cluster.unread_object(*address)
+        keys = cluster.read_keys.get(address) if document is None else keys_in(document)
+        if keys is not None and (not wanted.key or wanted.key in keys):
             return None
-        if document is None and not cluster.has_listed(wanted.kind, namespace):
+        is_read = address in cluster.read_keys or cluster.has_listed(wanted.kind, namespace)
+        if keys is None and not is_read:
             return wanted, _NOT_KNOWN
-        lacking = wanted if document else wanted.whole
+        lacking = wanted.whole if keys is None else wanted
         return lacking, _NOT_MADE_YET if namespace in cluster.may_gain_objects else _ABSENT
 
     def _is_in_use(self, wanted: Requirement) -> bool:

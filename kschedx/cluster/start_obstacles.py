@@ -46,6 +46,8 @@ class StartObstacle(Record):
     meant: str = ""
     requirement: Requirement | None = None
     """The ConfigMap, Secret or key that it lacks."""
+    is_unread: bool = False
+    """Whether reading that object would settle it."""
 
     @property
     def may_be_filled_in(self) -> bool:

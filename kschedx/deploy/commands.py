@@ -93,6 +93,10 @@ class Command(Record, kw_only=True):
         kind, role = named.kind, role_of(named.kind, named.name)
         if self.may_change:
             server.written.add((kind.name, named.name))
+            if named.manifest is None or isinstance(self, DeleteObjects):
+                server.touched.add(self._placed(named, server).address)
+            if isinstance(self, DeleteObjects):
+                server.deleted |= {self._placed(named, server).address}
         if isinstance(kind, OtherKind):
             return role
         if kind.type is ServiceAccount and not server.has_read(ServiceAccount):

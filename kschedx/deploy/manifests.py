@@ -60,7 +60,7 @@ class WriteManifests(ChangingCommand, kw_only=True):
         else:
             write = accepted(self._write(named, server))
         role = self._role(named, server)
-        for message in self._possible_refusals(write, server):
+        for message in () if write.dry_run.is_accepted else self._possible_refusals(write, server):
             request.doubt(message, DoubtCode.MAY_BE_REFUSED)
         request.doubts.extend(WriteAccount(write, server.first).doubts())
         if may_make_objects(write):

@@ -18,7 +18,7 @@ from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.clock import Timing
 from kschedx.cluster.ownership import Owner
 from kschedx.cluster.references import ObjectName
-from kschedx.deploy.commands import Command, DrainNodes, StoreObjects
+from kschedx.deploy.commands import Command, DeleteObjects, DrainNodes, StoreObjects
 from kschedx.deploy.kubectl.reader import Script
 from kschedx.deploy.steps import CommandEnd, RunScript, ScriptEnd
 from kschedx.scenarios.drain.kubectl import DrainOptions
@@ -137,6 +137,11 @@ class SimulatedScript(Record, dict=True):
         """All writes, also to objects that the simulation does not hold."""
         requests = (end.request for end in self.ends)
         return [write for each in requests for write in (*each.writes, *each.other_writes)]
+
+    @property
+    def deletes(self) -> bool:
+        """Whether a command deletes or evicts anything."""
+        return any(isinstance(end.command, DeleteObjects | DrainNodes) for end in self.ends)
 
     @property
     def may_roll_out(self) -> list[Object]:

@@ -21,6 +21,7 @@ _SECRETS: Final = (
 _NOT_SECRET: Final = frozenset(("true", "false", "null"))
 _DUMP: Final = lazy_compile(r"""(?s)(?:map)?[\[{](?!\]).*[\]}]|`[^`]*`|"[^"]*(?:\\n|\n).*\"""")
 """Pattern of the objects, lists and pieces of files that a program quotes in an error."""
+_OBJECT: Final = lazy_compile(r"(?s)map\[.*\]|\{.*\}")
 _BASE_64: Final = lazy_compile(r"[A-Za-z0-9+/_-]{6,}={0,2}")
 _NO_VALUE: Final = lazy_compile(r"\.\[no(Ns|Grp|Ver|Kind|Name)\]")
 _LOCATION: Final = lazy_compile(r"(?s).*recursed accumulation of path '[^']*': |^Error: ")
@@ -39,6 +40,11 @@ def masked(text: str, secrets: Iterable[str]) -> str:
         text = text.replace(secret, "***")
     encoded = [secret.encode(errors="replace") for secret in known]
     return _BASE_64.sub(lambda word: "***" if _encodes(word[0], encoded) else word[0], text)
+
+
+def without_dumps(text: str) -> str:
+    """Return a message of the API server without the objects that it quotes."""
+    return _OBJECT.sub("...", text)
 
 
 def _encodes(word: str, secrets: Iterable[bytes]) -> bool:

@@ -1,7 +1,11 @@
 """`assess`, the one function that finds the risks and doubts of any change."""
 
+from collections.abc import Sequence
+
+from kschedx.apiserver.write import Write
 from kschedx.base.record import replace
 from kschedx.risks.assumption import Assumption
+from kschedx.rows.row import Label, Row
 from kschedx.safety.assessed import Assessed, Depth, assess_orders
 from kschedx.safety.look_ahead import look_ahead
 from kschedx.safety.parts import applied_in, rollouts_in, script_in
@@ -20,7 +24,7 @@ def _further(assessed: Assessed) -> Summary:
         from kschedx.safety.manifests.concerns import manifest_concerns
 
         return Summary.of_concerns(manifest_concerns(applied, assessed.depth, assessed.own))
-    found = look_ahead(assessed)
+    found = _with_dry_runs(look_ahead(assessed), assessed)
     if (script := script_in(assessed.worst)) is None:
         return found
     if unseen := script.may_roll_out:
@@ -29,7 +33,7 @@ def _further(assessed: Assessed) -> Summary:
 
         proof = CapacityProof(script.scenario.control_plane, script.result.snapshot)
         possible = (each for item in unseen for each in possible_rollout(item, script, proof))
-        found = Summary.of_concerns((*found.concerns, *possible))
+        found = replace(Summary.of_concerns((*found.concerns, *possible)), rows=found.rows)
     if script.deferred:
         from kschedx.safety.deferred import with_deferred
 
@@ -37,10 +41,26 @@ def _further(assessed: Assessed) -> Summary:
     return found
 
 
+def _writes(assessed: Assessed) -> Sequence[Write]:
+    script = script_in(assessed.worst)
+    return script.writes if script else assessed.depth.writes
+
+
+def _with_dry_runs(found: Summary, assessed: Assessed) -> Summary:
+    if assessed.before.dry_runs is None:
+        return found
+    from kschedx.safety.dry_runs import dry_run_concerns, dry_run_notes
+
+    writes, script = _writes(assessed), script_in(assessed.worst)
+    deletes = script is not None and script.deletes
+    rows = (
+        Row(Label.NOTE, each) for each in dry_run_notes(writes, assessed.before, deletes=deletes)
+    )
+    return Summary.of_concerns((*found.concerns, *dry_run_concerns(writes))).with_rows(*rows)
+
+
 def _assumptions(assessed: Assessed) -> tuple[Assumption, ...]:
-    run, writes = assessed.worst, assessed.depth.writes
-    if script := script_in(run):
-        writes = script.writes
+    run, writes = assessed.worst, _writes(assessed)
     first, last = run.world.initial.store.workloads, run.world.store.workloads
     rolled_out = [(first.get(owner), last[owner]) for owner in rollouts_in(run) if owner in last]
     if not (writes or rolled_out):

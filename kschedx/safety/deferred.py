@@ -50,7 +50,7 @@ def with_deferred(found: Summary, script: SimulatedScript, depth: Depth) -> Summ
     assert applied is not None
     concerns = manifest_concerns(applied, depth, assessed.own)
     failing = {origin_of(each).object for each in concerns if each.topic.stops_pods}
-    rows = tuple(Row(Label.NOTE, limit) for limit in delivery.limits(failing))
+    rows = *found.rows, *(Row(Label.NOTE, limit) for limit in delivery.limits(failing))
     return replace(Summary.of_concerns((*found.concerns, *concerns)), rows=rows)
 
 

@@ -1,14 +1,19 @@
 """The risk or the doubt of a workload whose pod template cannot start, or may not."""
 
+from typing import Final
+
 from kschedx.base.record import replace
 from kschedx.cluster.references import ObjectName
 from kschedx.cluster.start_obstacles import StartObstacle
 from kschedx.fixes.diffs import field_diff
 from kschedx.risks.origin import RiskOrigin
 from kschedx.risks.risk import Concern, Doubt, DoubtCode, Risk, RiskCode, RiskTopic, would
+from kschedx.rows.row import Label, Row
 from kschedx.safety import suspects
 from kschedx.safety.advice import manual_fixes
 from kschedx.simulate.effect import BARE_POD
+
+_READ_KEYS: Final = Row(Label.NOTE, "on a live cluster, --read-keys would show whether it exists")
 
 
 def start_concern(name: ObjectName, obstacle: StartObstacle) -> Concern:
@@ -37,6 +42,7 @@ def start_origin(name: ObjectName, obstacle: StartObstacle) -> RiskOrigin:
         name,
         f"{who} {would(is_certain=obstacle.is_certain)} not {what}",
         obstacle.clause,
+        (_READ_KEYS,) if obstacle.is_unread else (),
         suspects=suspects.of_obstacle(obstacle),
         about=_about(obstacle),
     )

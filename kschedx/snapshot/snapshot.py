@@ -193,6 +193,10 @@ class Snapshot(Record):
     """Whether the limit of one request has cut off some of the cluster's Warnings."""
     other_config_maps: frozenset[str] = frozenset()
     """The keys of the ConfigMaps in the files whose data is not read. They are not saved."""
+    dry_runs: Mapping[bytes, Any] | None = None
+    """The real server's answers, by the keys of their questions; None without --dry-run=server."""
+    read_keys: Mapping[tuple[str, str, str], frozenset[str] | None] = field(default_factory=dict)
+    """The keys that --read-keys has read, by kind, namespace and name. None is an absent object."""
     may_gain_objects: frozenset[str] = frozenset()
     """The namespaces in which a change starts a Job or an operator, which may make Secrets."""
     rewritten: Mapping[tuple[str, str, str], Contents] = field(default_factory=dict)

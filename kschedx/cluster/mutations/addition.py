@@ -22,6 +22,7 @@ class AdditionSource(enum.Enum):
 
     POD = "pod"
     """The workload's own newest pod has it."""
+    DRY_RUN = "dry-run"
     VPA = "vpa"
     REFUSAL = "refusal"
     """A quota's refusal of the workload's pods names the amount."""
@@ -137,6 +138,7 @@ def _clause(additions: Sequence[Addition], pod: Pod) -> str:
     what = few_names([_in_words(addition, containers) for addition in shown])
     evidence = {
         AdditionSource.POD: f"as pod {name} has",
+        AdditionSource.DRY_RUN: "as a dry run shows",
         AdditionSource.VPA: f"from VerticalPodAutoscaler {name}",
         AdditionSource.REFUSAL: "as their controller reports",
         AdditionSource.NAMESPACE: f"from the namespace's annotation {name}",

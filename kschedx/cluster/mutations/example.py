@@ -82,14 +82,14 @@ class Example(Record):
         # A resize or a deletion raises the generation.
         for pod in sorted(known, key=lambda pod: pod.metadata.generation > 1):
             if (template := template_made_from(pod, snapshot)) is not None:
-                mutation = _mutation_of(pod, template, admission)
+                mutation = mutation_of(pod, template, admission)
                 labels = _added_labels(pod, template, known)
                 return cls(pod, workload, template, replace(mutation, labels=labels))
         item = stored_workload(workload, snapshot)
         if item is None or not known or not item.template.spec.containers:
             return None
         # The template may have changed since, so only the name of a container tells its origin.
-        injected = _mutation_of(known[0], item.template, admission).injected
+        injected = mutation_of(known[0], item.template, admission).injected
         certain = tuple(each for each in injected if each.container.name in INJECTOR_OF)
         return cls(known[0], workload, item.template, Mutation(certain))
 
@@ -165,7 +165,8 @@ def _has_template_of(item: Workload, pod: Pod) -> bool:
     return is_reported and is_rolled_out and item.replaces_pods and not pod.terminating
 
 
-def _mutation_of(pod: Pod, template: PodTemplate, admission: Admission) -> Mutation:
+def mutation_of(pod: Pod, template: PodTemplate, admission: Admission) -> Mutation:
+    """Return what webhooks have done to the template of a pod."""
     written = pod_defaults(Pod(metadata=pod.metadata, spec=template.spec), admission.server)
     actual = without_label_keys(pod.spec)
     found = Mutation.between(without_label_keys(written.spec), actual)

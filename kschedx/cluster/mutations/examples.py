@@ -22,6 +22,7 @@ from kschedx.cluster.mutations.mutation import POD_RULES, Mutation, containers_o
 from kschedx.cluster.ownership import Owner, owner_of, pods_in_namespace
 from kschedx.cluster.webhooks import namespace_named
 from kschedx.ecosystem.injectors import INJECTOR_OF, Injector, is_unlisted_switch
+from kschedx.snapshot.admission.unread_fields import REAL_POD
 from kschedx.snapshot.snapshot import Snapshot
 
 Marks = frozenset[tuple[str, str]]
@@ -81,6 +82,8 @@ class Examples:
 
     def doubt_about(self, pod: Pod, workload: Owner | None, now: Snapshot) -> str:
         """Return a clause if a webhook may change a new pod in a way that no example shows."""
+        if REAL_POD in pod.metadata.annotations:
+            return ""
         found = self._in_namespace(pod, workload)
         has_no_pods = not (found or (workload and self.has_pods(workload)))
         if has_no_pods and not self.snapshot.read(MutatingWebhookConfiguration):

@@ -1,8 +1,8 @@
 """The one way to make a new pod: the defaults, the mutations and the admission of the API server.
 
 The result carries its additions, which `additions_of` returns. Their sources, of which the first
-that applies counts: a VerticalPodAutoscaler, the workload's newest pod, a neighbour with the same
-switches, other namespaces that the same webhooks select, and the table of injectors.
+that applies counts: a VerticalPodAutoscaler, a dry run, the workload's newest pod, a neighbour
+with the same switches, other namespaces that the same webhooks select, and the table of injectors.
 """
 
 from collections.abc import Iterator
@@ -29,6 +29,7 @@ from kschedx.cluster.mutations.mutation import (
     containers_of,
     without_label_keys,
 )
+from kschedx.cluster.mutations.real_pod import real_mutation
 from kschedx.cluster.mutations.reported_amounts import beyond, reported_amounts, with_more
 from kschedx.cluster.mutations.vertical import autoscaler_of, with_recommendation
 from kschedx.cluster.ownership import Owner, template_of
@@ -36,6 +37,7 @@ from kschedx.cluster.template_differences import PlacementRule, placement_rules
 from kschedx.ecosystem.node_selectors import OPENSHIFT_SELECTOR
 from kschedx.snapshot.admission.admit import Admission
 from kschedx.snapshot.admission.defaults import pod_defaults
+from kschedx.snapshot.admission.unread_fields import REAL_POD
 from kschedx.snapshot.snapshot import Snapshot, with_annotation
 
 
@@ -46,7 +48,7 @@ def admit_pod(pod: Pod, admission: Admission, uid: str) -> Pod:
     if autoscaler := autoscaler_of(workload, admission.snapshot):
         stored, changes = with_recommendation(stored, autoscaler, admission, additions)
         additions += changes
-    elif workload is not None:
+    elif workload is not None and REAL_POD not in pod.metadata.annotations:
         stored, changes = _as_reported(stored, workload, admission)
         additions += changes
     if additions or ADDITIONS in stored.metadata.annotations:
@@ -94,7 +96,8 @@ def recreated(pod: Pod, snapshot: Snapshot) -> Pod:
 
 def assumption_on_webhooks(pod: Pod, snapshot: Snapshot) -> Iterator[str]:
     """Yield a clause on the webhooks and policies that see a new pod, if there are any."""
-    if names := sorted({name for name, _ in mutators_of(pod, snapshot)}):
+    names = sorted({name for name, _ in mutators_of(pod, snapshot)})
+    if names and REAL_POD not in pod.metadata.annotations:
         other = " other" if additions_of(pod) else ""
         yield f"new pods get no{other} change from {join_names(names)}"
 
@@ -113,6 +116,10 @@ def _admitted(
 ) -> tuple[Pod, list[Addition]]:
     """Return the pod after the webhooks and the API server's plugins, and what the former add."""
     pod, additions = pod_defaults(pod, admission.server), list[Addition]()
+    if (real := real_mutation(pod, admission)) is not None:
+        changed = real.apply(pod)
+        sourced = SourcedMutation(real, AdditionSource.DRY_RUN, "")
+        return admission.pod(changed)[0], list(_additions(pod, changed, sourced))
     found = examples.for_pod(pod, workload, admission.snapshot)
     doubts = list(_doubts(pod, workload, found[0], examples)) if found else []
     for each in tuple(_mutations(pod, workload, found, examples, admission.snapshot)):

@@ -80,6 +80,9 @@ class Sync(Record, dict=True):
                 cluster = cluster.without_object(type(item), key_of(item))
         server = Server(cluster, self.release)
         server.leaving = () if self.tool.keeps_releases else set(map(ObjectName.of, self.pruned))
+        # A tool creates definitions first, wherever they are in the files.
+        keys = (key for key in self.manifests.documents if key[0] == "CustomResourceDefinition")
+        server.touched = {*map(ObjectName.of, self.pruned), *(ObjectName(*key) for key in keys)}
         return server
 
     def _written(

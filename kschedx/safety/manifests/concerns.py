@@ -14,6 +14,7 @@ from kschedx.risks.origin import NEXT_ROLLOUT, RiskOrigin
 from kschedx.risks.risk import Concern, Doubt, Risk, RiskCode, RiskTopic
 from kschedx.rows.row import Label, Row
 from kschedx.safety.assessed import Depth
+from kschedx.safety.dry_runs import dry_run_concerns
 from kschedx.safety.manifests.already_failing import already_failing
 from kschedx.safety.manifests.context import ManifestAnalysis
 from kschedx.safety.manifests.doubts import OF_INPUT, doubts_about_writes
@@ -56,6 +57,7 @@ def manifest_concerns(applied: Applied, depth: Depth, own: Summary) -> list[Conc
         *(unreplaceable_pods(applied) if depth.node_loss else ()),
         *(risk for t in applied.targets if not t.refused for risk in dropped_replicas(t)),
         *doubts_about_writes(delivery),
+        *dry_run_concerns(delivery.sync.writes.values()),
         *unchecked_input(analysis),
         *hook_concerns(analysis),
         *wave_risks(delivery),

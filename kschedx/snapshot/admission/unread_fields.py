@@ -37,7 +37,9 @@ IS_DRAFT: Final = "kschedx.io/draft"
 """The annotation of a template whose image and references a pipeline may still fill in."""
 ACCOUNT: Final = "kschedx.io/service-account"
 """The annotation with the ServiceAccount that the template of a manifest names."""
-OF_WRITTEN_TEMPLATES: Final = (START, REQUIRES, ACCOUNT, IS_DRAFT)
+REAL_POD: Final = "kschedx.io/real-pod"
+"""The annotation of a template for which a dry run has returned a pod."""
+OF_WRITTEN_TEMPLATES: Final = (START, REQUIRES, ACCOUNT, IS_DRAFT, REAL_POD)
 _UNKNOWN: Final = "kschedx.io/unknown-fields"
 """The annotation that names the unknown fields of a manifest. It is not saved."""
 _UNKNOWN_VALUES: Final = "kschedx.io/unknown-values"

@@ -1,7 +1,7 @@
 """The connection to a live cluster: TLS, proxies, and error messages that contain no secrets.
 
 The official client makes the connections; it loads slowly, so it is imported when one is needed.
-Only GET is ever used.
+Every request but GET goes through `Cluster.dry_run`, and so changes nothing.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ from http import HTTPStatus
 from importlib.util import find_spec, module_from_spec
 from itertools import islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, Final
-from urllib.parse import SplitResult, unquote, urljoin, urlsplit
+from typing import TYPE_CHECKING, Any, Final, Literal
+from urllib.parse import SplitResult, unquote, urlencode, urljoin, urlsplit
 
 from kschedx import __version__
 from kschedx.base.errors import KschedxError
@@ -46,6 +46,7 @@ _PIECE_BYTES: Final = 64 << 10
 _CONNECT_SECONDS: Final = 10.0
 _READ_SECONDS: Final = 60.0
 _MAX_REDIRECTS: Final = 10
+_SUCCESS: Final = (HTTPStatus.OK, HTTPStatus.CREATED)
 _CERTIFICATE_PROBLEM: Final = lazy_compile(r"certificate verify failed: ([^(]*)")
 
 
@@ -108,6 +109,42 @@ class Cluster:
 
         Raises NoAnswerError if a retry may succeed, otherwise KschedxError.
         """
+        headers = self._headers(accept)
+        response = self._response(self._target.server.url + path, headers, seconds)
+        return self._read(response, headers)
+
+    def dry_run(
+        self,
+        method: Literal["POST", "PUT", "PATCH"],
+        path: str,
+        body: tuple[str, bytes],
+        query: Mapping[str, str],
+    ) -> HttpResponse:
+        """Send a write with dryRun=All, once. `body` is its type and its content.
+
+        A redirect is not followed, as it could drop the query. Raises like `get`.
+        """
+        import urllib3
+
+        headers = self._headers("application/json")
+        headers["Content-Type"] = body[0]
+        connect, read = (None if each == math.inf else each for each in self._seconds)
+        try:
+            response = self._client.pool_manager.request(
+                method,
+                f"{self._target.server.url}{path}?{urlencode({**query, 'dryRun': 'All'})}",
+                body=body[1],
+                headers=headers,
+                timeout=urllib3.Timeout(connect=connect, read=read),
+                preload_content=False,
+                redirect=False,
+                retries=False,
+            )
+        except Exception as error:  # of any type: its text may contain the request
+            raise self._no_answer(error) from None
+        return self._read(response, headers)
+
+    def _headers(self, accept: str) -> HTTPHeaderDict:
         import urllib3
 
         headers = urllib3.HTTPHeaderDict({"Accept": accept, "User-Agent": f"kschedx/{__version__}"})
@@ -116,10 +153,12 @@ class Cluster:
             headers["Accept-Encoding"] = "gzip"
         for name, value in self._login.headers():
             headers.add(name, value)
-        response = self._response(self._target.server.url + path, headers, seconds)
+        return headers
+
+    def _read(self, response: BaseHTTPResponse, headers: HTTPHeaderDict) -> HttpResponse:
         more = self._blocks(response)
         body = next(more, b"")
-        if response.status != HTTPStatus.OK:  # some proxies repeat the request in their error page
+        if response.status not in _SUCCESS:  # some proxies repeat the request in their error page
             more.close()
             for secret in headers.getlist("Authorization"):
                 body = body.replace(secret.partition(" ")[2].encode(), b"...")

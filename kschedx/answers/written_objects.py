@@ -1,0 +1,60 @@
+"""The writes of a change, found ahead of its answer so that the real server can be asked."""
+
+from collections.abc import Iterable, Sequence
+
+from kschedx.answers.setup import Setup, control_plane_of
+from kschedx.api.json_patch import as_document
+from kschedx.api.workloads.workload import Rollable
+from kschedx.apiserver.dry_run import with_real_pod
+from kschedx.apiserver.patches import strategically_patched
+from kschedx.apiserver.server import Server
+from kschedx.apiserver.write import Write, schema_in
+from kschedx.cluster.clock import Timing
+from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
+from kschedx.deploy.kubectl.reader import Script
+from kschedx.deploy.request import accepted
+from kschedx.snapshot.admission.requirements import requirements_of
+from kschedx.snapshot.snapshot import Snapshot
+
+
+def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequence[Write]:
+    """Return those of a script in one order of events."""
+    from kschedx.deploy.simulated import ScriptRun
+
+    plane = control_plane_of(setup, snapshot)
+    return ScriptRun.of(plane, snapshot, script, Timing()).simulate().writes
+
+
+def writes_of_manifests(
+    snapshot: Snapshot, change: ManifestChange, setup: Setup
+) -> Sequence[Write]:
+    """Return those with which a tool applies manifests."""
+    return list(plan_delivery(change, snapshot, setup.server).sync.writes.values())
+
+
+def write_of_edit(old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup) -> Write:
+    """Return the patch that leads to a version of a workload, such as one with another image."""
+    server = Server(snapshot, setup.server)
+    document = server.document(old)
+    patch = {"spec": as_document(new)["spec"]}
+    return server.update(old, strategically_patched(document, patch, schema_in(document)))
+
+
+def as_asked(
+    old: Rollable, new: Rollable, snapshot: Snapshot, setup: Setup
+) -> tuple[Rollable, Write]:
+    """Return the version with the pod of its dry run, and its write. Raises RefusedError."""
+    write = accepted(write_of_edit(old, new, snapshot, setup))
+    return with_real_pod(new, write.dry_run), write
+
+
+def newly_required(writes: Iterable[Write], snapshot: Snapshot) -> list[tuple[str, str, str]]:
+    """Return the ConfigMaps and Secrets of which the written pods need more than before."""
+    found: dict[tuple[str, str, str], None] = {}
+    for write in writes:
+        was, now = (
+            (each and requirements_of(each, snapshot)) or () for each in (write.old, write.new)
+        )
+        wanted = (each for each in now if each not in was and not each.is_for_images)
+        found |= dict.fromkeys((each.kind, write.name.namespace, each.name) for each in wanted)
+    return list(found)

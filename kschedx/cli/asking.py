@@ -1,0 +1,168 @@
+"""Asks the live cluster about a change, as far as --dry-run=server and --read-keys allow it."""
+
+import itertools
+from collections.abc import Callable, Mapping, Sequence
+from functools import partial
+from http import HTTPStatus
+from typing import Final
+
+from kschedx.answers.written_objects import newly_required
+from kschedx.api.pod import Pod
+from kschedx.api.reply import Reply
+from kschedx.apiserver.documents import as_stated
+from kschedx.apiserver.dry_run import DryRunAnswer, DryRunQuestion
+from kschedx.apiserver.dry_run_bodies import merge_patch_for, secrets_of, trial_pod
+from kschedx.apiserver.write import Write
+from kschedx.base.record import Record, replace
+from kschedx.base.words import OnProgress, printable
+from kschedx.cli.options import AskingOptions
+from kschedx.repository.masking import masked, without_dumps
+from kschedx.snapshot.custom_resources import value_at
+from kschedx.snapshot.live.access import Access
+from kschedx.snapshot.live.client import Cluster
+from kschedx.snapshot.live.single_objects import (
+    AT_A_TIME,
+    ServedKind,
+    core_kind,
+    get,
+    kinds_in,
+    read_keys,
+    send,
+)
+from kschedx.snapshot.live.threads import in_parallel
+from kschedx.snapshot.snapshot import Snapshot
+
+_MAX_OBJECTS: Final = 500
+"""Further objects are a doubt."""
+_JSON: Final = "application/json"
+_MAX_MESSAGE: Final = 400
+
+
+def with_answers(
+    snapshot: Snapshot,
+    find_writes: Callable[[Snapshot], Sequence[Write]],
+    options: AskingOptions,
+    access: Access,
+    on_progress: OnProgress,
+) -> Snapshot:
+    """Return the snapshot with the server's answers about the writes. Raises KschedxError."""
+    snapshot = replace(snapshot, dry_runs={} if options.asks_server else None)
+    writes = find_writes(snapshot)
+    cluster = access.connect()
+    try:
+        if options.read_keys:
+            names = newly_required(writes, snapshot)[:_MAX_OBJECTS]
+            read = in_parallel(lambda name: read_keys(cluster, *name), names, AT_A_TIME)
+            known = (
+                (name, keys) for name, keys in zip(names, read, strict=True) if keys is not True
+            )
+            by_name = {name: None if isinstance(keys, bool) else keys for name, keys in known}
+            snapshot = replace(snapshot, read_keys=by_name)
+        if options.asks_server:
+            asked = {q.key: q for write in writes if (q := write.dry_run.question)}
+            snapshot = replace(snapshot, dry_runs=_answers(cluster, asked, on_progress))
+    finally:
+        cluster.close()
+    return snapshot
+
+
+def _answers(
+    cluster: Cluster, questions: Mapping[bytes, DryRunQuestion], on_progress: OnProgress
+) -> dict[bytes, DryRunAnswer]:
+    asked, done = list(questions.values())[:_MAX_OBJECTS], itertools.count(1)
+    versions = list({str(each.document.get("apiVersion")): None for each in asked})
+    served = dict(
+        zip(versions, in_parallel(partial(kinds_in, cluster), versions, AT_A_TIME), strict=True)
+    )
+
+    def answer(question: DryRunQuestion) -> DryRunAnswer:
+        found = _Asking(cluster, question).answer(served[str(question.document.get("apiVersion"))])
+        on_progress("objects", next(done), len(asked))
+        return found
+
+    too_many = DryRunAnswer(Reply(0, f"only the first {_MAX_OBJECTS} objects are sent to it"))
+    answers = zip(questions, in_parallel(answer, asked, AT_A_TIME), strict=False)
+    return dict.fromkeys(questions, too_many) | dict(answers)
+
+
+class _Asking(Record):
+    """The requests for one question."""
+
+    cluster: Cluster
+    question: DryRunQuestion
+
+    def answer(self, kinds: Mapping[str, ServedKind] | None) -> DryRunAnswer:
+        document = self.question.document
+        if kinds is None:
+            return DryRunAnswer(
+                Reply(0, "its API is aggregated or does not answer, so it is not asked")
+            )
+        if (kind := kinds.get(str(document.get("kind")))) is None:
+            missing = (
+                f"the server has no kind {document.get('kind')} in {document.get('apiVersion')}"
+            )
+            return DryRunAnswer(self._masked(Reply(HTTPStatus.NOT_FOUND, missing)))
+        reply = self._write(kind)
+        has_pod = reply.succeeds and self.question.with_pod
+        pod = trial_pod(reply.value, self.question) if has_pod else None
+        if pod is None or not (path := core_kind("Pod").path(self.question.namespace)):
+            return DryRunAnswer(self._masked(reply))
+        of_pod = send(self.cluster, "POST", path, (_JSON, pod), {})
+        real = as_stated(of_pod.value, Pod) if of_pod.succeeds else None
+        return DryRunAnswer(
+            self._masked(reply), self._masked(of_pod), real and _without_texts(real)
+        )
+
+    def _write(self, kind: ServedKind) -> Reply:
+        question, document = self.question, self.question.document
+        name = str(value_at(document, "metadata.name"))
+        collection, path = kind.path(question.namespace), kind.path(question.namespace, name)
+        if not (collection and path):
+            return Reply(0, "its name is not sent, as it has unusual characters")
+        query = {"fieldValidation": "Strict" if question.is_strict else "Warn"}
+        if question.verb == "apply":
+            query |= {
+                "fieldManager": question.manager,
+                "force": str(question.forces_conflicts).lower(),
+            }
+            return send(
+                self.cluster, "PATCH", path, ("application/apply-patch+yaml", document), query
+            )
+        reply = (
+            Reply(HTTPStatus.NOT_FOUND) if question.verb == "create" else self._update(path, query)
+        )
+        if reply.status == HTTPStatus.NOT_FOUND:
+            return send(self.cluster, "POST", collection, (_JSON, document), query)
+        return reply
+
+    def _update(self, path: str, query: Mapping[str, str]) -> Reply:
+        question, document = self.question, self.question.document
+        is_secret = document.get("kind") == "Secret"  # it is never read
+        live = Reply(HTTPStatus.OK, value={}) if is_secret else get(self.cluster, path)
+        if not live.succeeds:
+            return live
+        if question.verb == "replace":
+            version = {"resourceVersion": value_at(live.value, "metadata.resourceVersion")}
+            whole = document | {"metadata": document["metadata"] | version}
+            return send(self.cluster, "PUT", path, (_JSON, whole), query)
+        patch = document if is_secret else merge_patch_for(question, live.value)
+        body = "application/merge-patch+json", patch
+        return send(self.cluster, "PATCH", path, body, query) if patch else live
+
+    def _masked(self, reply: Reply) -> Reply:
+        """Return a reply without its object, and without secret values in its texts."""
+        secrets = secrets_of(self.question.document)
+
+        def safe(text: str) -> str:
+            return printable(" ".join(without_dumps(masked(text, secrets)).split())[:_MAX_MESSAGE])
+
+        return Reply(reply.status, safe(reply.message), warnings=tuple(map(safe, reply.warnings)))
+
+
+def _without_texts(pod: Pod) -> Pod:
+    """Keep what admission may have added for scheduling, and nothing that differs between runs."""
+    metadata = replace(pod.metadata, name="new", uid="new", annotations={}, creation_timestamp=None)
+    volumes = tuple(
+        each for each in pod.spec.volumes if not each.name.startswith("kube-api-access")
+    )
+    return Pod(metadata=metadata, spec=replace(pod.spec, volumes=volumes))
