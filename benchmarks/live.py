@@ -11,7 +11,7 @@ import http.client
 import json
 import shutil
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from itertools import islice
 from urllib.parse import urlsplit
 
@@ -68,6 +68,19 @@ def serve_far_away(bench: Bench, cluster: Iterable[Raw], *, add_ons: bool) -> No
         port = bench.servers.enter_context(slow_link(urlsplit(served.server).port or 0, seconds))
         path = bench.folder / f"{'add-ons' if add_ons else 'plain'}.{suffix}"
         write_kubeconfig(path, f"https://127.0.0.1:{port}", {"token": ADMIN})
+
+
+def small_apps() -> Iterator[Raw]:
+    """Yield 25 Deployments, each of which takes a dry run of its pod too, and their Services."""
+    for number in range(25):
+        labels = {"app": f"small-{number}"}
+        metadata = {"name": labels["app"], "namespace": "default"}
+        container = {"name": "app", "image": "app:1", "resources": {"requests": {"cpu": "10m"}}}
+        template = {"metadata": {"labels": labels}, "spec": {"containers": [container]}}
+        spec = {"selector": {"matchLabels": labels}, "template": template}
+        yield {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": metadata, "spec": spec}
+        routed = {"selector": labels, "ports": [{"port": 80}]}
+        yield {"apiVersion": "v1", "kind": "Service", "metadata": metadata, "spec": routed}
 
 
 def definition(kind: kinds.Kind) -> Raw:

@@ -26,7 +26,7 @@ from benchmarks.clusters import (
     workloads,
 )
 from benchmarks.clusters.objects import ZONE, Raw, write_case, write_list, write_yaml_list
-from benchmarks.live import serve, serve_far_away
+from benchmarks.live import serve, serve_far_away, small_apps
 
 
 @dataclass(frozen=True)
@@ -73,6 +73,7 @@ CLUSTERS: dict[str, Callable[[], Iterable[Raw]]] = {
     "rollout.json": lambda: chain(workloads.cluster(), workloads.waiting()),
     "roomy.json": partial(workloads.cluster, cpu="16"),
     "manifests.json": workloads.manifests,
+    "fifty.json": small_apps,
     "daemons.json": every_node.cluster,
     "full.json": partial(every_node.cluster, full=True),
     "evicting.json": every_node.evicting,
@@ -270,6 +271,13 @@ ROWS = (
             beside=f"kschedx why pending-1 --kubeconfig {name}.near",
         )
         for name, installed in (("plain", ""), ("add-ons", ", all known add-ons"))
+    ),
+    Row(
+        "try-dry-run",
+        "`try --dry-run=server` of 50 objects with 100 ms for each round trip, compared with none",
+        "kschedx try --dry-run=server --kubeconfig plain.far kubectl apply -f fifty.json",
+        AtMost(ratio=2),
+        beside="kschedx try --kubeconfig plain.far kubectl apply -f fifty.json",
     ),
     Row(
         "why-yaml",
