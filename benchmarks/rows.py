@@ -274,7 +274,7 @@ ROWS = (
     ),
     Row(
         "try-dry-run",
-        "`try --dry-run=server` of 50 objects with 100 ms for each round trip, compared with none",
+        "`try --dry-run=server` with 100 ms for each round trip, against plain `try`: 50 objects",
         "kschedx try --dry-run=server --kubeconfig plain.far kubectl apply -f fifty.json",
         AtMost(ratio=2),
         beside="kschedx try --kubeconfig plain.far kubectl apply -f fifty.json",

@@ -1,15 +1,16 @@
 """The writes of a change, found ahead of its answer so that the real server can be asked."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from kschedx.answers.setup import Setup, control_plane_of
 from kschedx.api.json_patch import as_document
-from kschedx.api.workloads.workload import Rollable
+from kschedx.api.workloads.workload import Rollable, Workload
 from kschedx.apiserver.dry_run import with_real_pod
 from kschedx.apiserver.patches import strategically_patched
 from kschedx.apiserver.server import Server
 from kschedx.apiserver.write import Write, schema_in
 from kschedx.cluster.clock import Timing
+from kschedx.cluster.mutations.example import stored_workload
 from kschedx.deploy.gitops.delivery import ManifestChange, plan_delivery
 from kschedx.deploy.kubectl.reader import Script
 from kschedx.deploy.request import accepted
@@ -18,11 +19,17 @@ from kschedx.snapshot.snapshot import Snapshot
 
 
 def writes_of_script(snapshot: Snapshot, script: Script, setup: Setup) -> Sequence[Write]:
-    """Return those of a script in one order of events."""
+    """Return those of a script in one order of events.
+
+    A workload that only gets new pods, as in a drain, has a write that changes nothing.
+    """
     from kschedx.deploy.simulated import ScriptRun
 
     plane = control_plane_of(setup, snapshot)
-    return ScriptRun.of(plane, snapshot, script, Timing()).simulate().writes
+    simulated = ScriptRun.of(plane, snapshot, script, Timing()).simulate()
+    events = (each for each in simulated.world.events if each.code in ("created", "not-created"))
+    stored = (stored_workload(owner, snapshot) for owner in {e.workload: None for e in events})
+    return [*(Write(item, item) for item in stored if item), *simulated.writes]
 
 
 def writes_of_manifests(
@@ -46,6 +53,17 @@ def as_asked(
     """Return the version with the pod of its dry run, and its write. Raises RefusedError."""
     write = accepted(write_of_edit(old, new, snapshot, setup))
     return with_real_pod(new, write.dry_run), write
+
+
+def with_more_pods(writes: Sequence[Write]) -> Iterator[Write]:
+    """Yield those whose workloads get new pods that no question about a write has."""
+    tried = {w.name for w in writes if (question := w.dry_run.question) and question.with_pod}
+    for write in writes:
+        old, new = write.old, write.new
+        if isinstance(old, Workload) and isinstance(new, Workload) and write.name not in tried:
+            gets_pods = write.named is None or new.replicas > old.replicas
+            if gets_pods and len(new.templates) == 1:
+                yield write
 
 
 def newly_required(writes: Iterable[Write], snapshot: Snapshot) -> list[tuple[str, str, str]]:

@@ -5,6 +5,7 @@ from typing import Any, Final
 from kschedx.base.record import Record
 
 _SUCCESS: Final = (200, 201)
+_CONFLICT: Final = 409
 _FAULTS: Final = (429, *range(500, 600))
 
 
@@ -23,6 +24,11 @@ class Reply(Record):
     @property
     def succeeds(self) -> bool:
         return self.status in _SUCCESS
+
+    @property
+    def is_admitted(self) -> bool:
+        """The server finds that a name is taken only after validation and admission."""
+        return self.succeeds or (self.status == _CONFLICT and "already exists" in self.message)
 
     @property
     def is_fault(self) -> bool:

@@ -16,7 +16,9 @@ from kschedx.api.pod import Pod, PodTemplate
 from kschedx.api.reply import Reply
 from kschedx.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.api.schema import Value
+from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.validation import Fault, InvalidField
+from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import INVALID_POD, PodOwner, Workload
 from kschedx.apiserver.differences import WRITABLE
 from kschedx.apiserver.documents import pod_spec_in
@@ -30,10 +32,11 @@ from kschedx.cluster.references import ObjectName
 from kschedx.ecosystem.deploy_tools import KUBECTL
 from kschedx.snapshot.admission.unread_fields import REAL_POD
 from kschedx.snapshot.custom_resources import value_at
+from kschedx.snapshot.kinds import BY_TYPE
 from kschedx.snapshot.snapshot import Snapshot
 
 W = TypeVar("W", bound=Workload)
-Verb = Literal["create", "merge", "apply", "replace"]
+Verb = Literal["create", "merge", "apply", "replace", "get"]
 _POLICIES: Final = r"\S*(AdmissionPolicy(Binding)?|WebhookConfiguration|\..*)|Namespace"
 _DEPENDS_ON: Final = (
     (r"already exists", "deleted ({name}|{kind} {namespace}/?)", False),
@@ -57,7 +60,10 @@ class DryRunQuestion(Struct, frozen=True):
     """One write as its tool would send it. It may hold secrets."""
 
     verb: Verb
-    """A client-side apply or an edit is a "merge". An "apply" is server-side."""
+    """A client-side apply or an edit is a "merge". An "apply" is server-side.
+
+    With "get", only the pod of an unchanged template is tried.
+    """
     document: Value
     namespace: str
     last: Value | None = None
@@ -70,6 +76,8 @@ class DryRunQuestion(Struct, frozen=True):
     """Whether a pod of its template is tried too."""
     lacking: tuple[str, ...] = ()
     """The fields of that pod which name an object that only the change creates."""
+    claims_for: str = ""
+    """The new pod of a StatefulSet whose claims are tried too."""
 
     def __repr__(self) -> str:
         return f"DryRunQuestion({self.verb})"
@@ -124,7 +132,24 @@ def question_for(
         tuple(_lacking(pod_spec_in(proposal.after), name.namespace, first, now))
         if with_pod
         else (),
+        _pod_with_new_claims(write, first),
     )
+
+
+def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:
+    """Return the question for a workload that gets more pods of the template that it has."""
+    kind, name = BY_TYPE[type(write.item)], write.name
+    document = {"apiVersion": kind.api_version, "kind": kind.kind, "metadata": {"name": name.name}}
+    claims_for = _pod_with_new_claims(write, first)
+    return DryRunQuestion("get", document, name.namespace, with_pod=True, claims_for=claims_for)
+
+
+def _pod_with_new_claims(write: Write, first: Snapshot) -> str:
+    if not (isinstance(item := write.new, StatefulSet) and item.replicas):
+        return ""
+    last = f"{item.name}-{item.first_ordinal + item.replicas - 1}"
+    keys = (f"{item.namespace}/{each.metadata.name}-{last}" for each in item.claim_templates)
+    return "" if all(first.get(PersistentVolumeClaim, key) for key in keys) else last
 
 
 def _as_sent(document: Value) -> Value:
@@ -157,17 +182,27 @@ def with_answer(
     `earlier` has the kinds that were written before, and "deleted OBJECT" for each deletion.
     """
     result = DryRunResult(warnings=answer.of_object.warnings)
-    if answer.of_object.succeeds:
+    reply = answer.of_object
+    refusal, doubt = ("", "") if reply.succeeds else _meaning(reply, write.name, earlier)
+    if reply.is_admitted and not (refusal or doubt):
         certain = tuple(each for each in write.problems if each.is_certain)
         result = _with_pod(replace(result, is_accepted=True), question, answer, earlier)
         return replace(write, problems=certain, dry_run=result)
-    refusal, doubt = _meaning(answer.of_object, write.name, earlier)
-    if refusal and question.may_fill_in and is_placeholder(answer.of_object.message):
+    if refusal and question.may_fill_in and is_placeholder(reply.message):
         refusal, doubt = "", f"it refuses a variable that may still be filled in: {refusal}"
     if refusal:
         invalid = InvalidField("", f"its dry run fails with {refusal}", fault=Fault.VALUE)
         return replace(write, problems=(*write.problems, invalid), dry_run=result)
     return replace(write, dry_run=replace(result, doubt=doubt))
+
+
+def result_for_next_pod(
+    question: DryRunQuestion, answer: DryRunAnswer, written: Collection[str]
+) -> DryRunResult:
+    """Return what the answer to `question_for_next_pod` means, if these kinds are written."""
+    if not answer.of_object.succeeds:
+        return DryRunResult(doubt=answer.of_object.message)
+    return _with_pod(DryRunResult(is_accepted=True), question, answer, written)
 
 
 def _with_pod(
@@ -181,7 +216,8 @@ def _with_pod(
         return replace(result, doubt="you may not create the pod that would show its admission")
     refusal, doubt = _meaning(reply, ObjectName("Pod", question.namespace, ""), earlier)
     if refusal and question.lacking:
-        refusal, doubt = "", f"a pod without its new {question.lacking[0]} gets {refusal}"
+        tried = f"its pod was tried without the {question.lacking[0]} that does not exist yet"
+        refusal, doubt = "", f"{tried}, and got {refusal}"
     return replace(result, pod_refusal=refusal and f"its dry run fails with {refusal}", doubt=doubt)
 
 

@@ -2,6 +2,7 @@
 
 import json
 from base64 import b64decode
+from collections.abc import Iterator
 from typing import Any, Final
 
 from kschedx.api.schema import Value
@@ -72,6 +73,21 @@ def trial_pod(workload: Value, question: DryRunQuestion) -> Value | None:
         "ownerReferences": [owner],
     }
     return {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}
+
+
+def trial_claims(workload: Value, question: DryRunQuestion) -> Iterator[Value]:
+    """Yield the claims that a StatefulSet would create for a new pod."""
+    templates = value_at(workload, "spec.volumeClaimTemplates") if question.claims_for else None
+    selected = value_at(workload, "spec.selector.matchLabels") or {}
+    for template in templates or ():
+        written = template.get("metadata") or {}
+        metadata = {
+            "name": f"{written.get('name')}-{question.claims_for}",
+            "labels": (written.get("labels") or {}) | selected,
+            "annotations": written.get("annotations") or {},
+        }
+        head = {"apiVersion": "v1", "kind": "PersistentVolumeClaim"}
+        yield head | {"metadata": metadata, "spec": template.get("spec")}
 
 
 def secrets_of(document: Any) -> set[str]:

@@ -288,13 +288,14 @@ class Server:
             write = replace(write, new=write.old)
         if not (self.first.dry_runs is None or write.refusals or write.is_unchanged):
             write = self._asked(write, proposal)
+            if not write.refusals:
+                self.touched.add(write.name)
         return write if write.refusals else self._stored(write, proposal)
 
     def _asked(self, write: Write, proposal: Proposal) -> Write:
         """Return the write with the real server's answer, or with the question for it."""
         earlier = {name.kind for name in self.touched if name != write.name or write.old is None}
         earlier |= {f"deleted {name}" for name in self.deleted}
-        self.touched.add(write.name)
         if (question := question_for(write, proposal, self.first, self.snapshot)) is None:
             return write
         question = replace(question, verb="create") if write.name in self.deleted else question

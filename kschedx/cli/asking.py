@@ -6,12 +6,18 @@ from functools import partial
 from http import HTTPStatus
 from typing import Final
 
-from kschedx.answers.written_objects import newly_required
+from kschedx.answers.written_objects import newly_required, with_more_pods
 from kschedx.api.pod import Pod
 from kschedx.api.reply import Reply
+from kschedx.api.schema import Value
 from kschedx.apiserver.documents import as_stated
-from kschedx.apiserver.dry_run import DryRunAnswer, DryRunQuestion
-from kschedx.apiserver.dry_run_bodies import merge_patch_for, secrets_of, trial_pod
+from kschedx.apiserver.dry_run import (
+    DryRunAnswer,
+    DryRunQuestion,
+    question_for_next_pod,
+    result_for_next_pod,
+)
+from kschedx.apiserver.dry_run_bodies import merge_patch_for, secrets_of, trial_claims, trial_pod
 from kschedx.apiserver.write import Write
 from kschedx.base.record import Record, replace
 from kschedx.base.words import OnProgress, printable
@@ -36,6 +42,7 @@ _MAX_OBJECTS: Final = 500
 """Further objects are a doubt."""
 _JSON: Final = "application/json"
 _MAX_MESSAGE: Final = 400
+_NOT_SENT: Final = Reply(0, "its name is not sent, as it has unusual characters")
 
 
 def with_answers(
@@ -59,11 +66,23 @@ def with_answers(
             by_name = {name: None if isinstance(keys, bool) else keys for name, keys in known}
             snapshot = replace(snapshot, read_keys=by_name)
         if options.asks_server:
-            asked = {q.key: q for write in writes if (q := write.dry_run.question)}
-            snapshot = replace(snapshot, dry_runs=_answers(cluster, asked, on_progress))
+            snapshot = _with_dry_runs(snapshot, writes, cluster, on_progress)
     finally:
         cluster.close()
     return snapshot
+
+
+def _with_dry_runs(
+    snapshot: Snapshot, writes: Sequence[Write], cluster: Cluster, on_progress: OnProgress
+) -> Snapshot:
+    of_writes = [question for write in writes if (question := write.dry_run.question)]
+    of_pods = {w.name.parts: question_for_next_pod(w, snapshot) for w in with_more_pods(writes)}
+    asked = {question.key: question for question in (*of_writes, *of_pods.values())}
+    answers, written = _answers(cluster, asked, on_progress), {w.name.kind for w in writes}
+    next_pods = {
+        name: result_for_next_pod(q, answers[q.key], written) for name, q in of_pods.items()
+    }
+    return replace(snapshot, dry_runs=answers, next_pods=next_pods)
 
 
 def _answers(
@@ -103,22 +122,31 @@ class _Asking(Record):
             )
             return DryRunAnswer(self._masked(Reply(HTTPStatus.NOT_FOUND, missing)))
         reply = self._write(kind)
-        has_pod = reply.succeeds and self.question.with_pod
-        pod = trial_pod(reply.value, self.question) if has_pod else None
-        if pod is None or not (path := core_kind("Pod").path(self.question.namespace)):
+        has_pod = reply.is_admitted and self.question.with_pod
+        workload = reply.value if reply.succeeds else document
+        pod = trial_pod(workload, self.question) if has_pod else None
+        if pod is None:
             return DryRunAnswer(self._masked(reply))
-        of_pod = send(self.cluster, "POST", path, (_JSON, pod), {})
+        of_claims = (self._create(each) for each in trial_claims(workload, self.question))
+        refusals = (each for each in of_claims if not each.is_admitted)
+        of_pod = next(refusals, None) or self._create(pod)
         real = as_stated(of_pod.value, Pod) if of_pod.succeeds else None
         return DryRunAnswer(
-            self._masked(reply), self._masked(of_pod), real and _without_texts(real)
+            self._masked(reply), self._masked(of_pod, pod), real and _without_texts(real)
         )
+
+    def _create(self, document: Value) -> Reply:
+        path = core_kind(document["kind"]).path(self.question.namespace)
+        return send(self.cluster, "POST", path, (_JSON, document), {}) if path else _NOT_SENT
 
     def _write(self, kind: ServedKind) -> Reply:
         question, document = self.question, self.question.document
         name = str(value_at(document, "metadata.name"))
         collection, path = kind.path(question.namespace), kind.path(question.namespace, name)
         if not (collection and path):
-            return Reply(0, "its name is not sent, as it has unusual characters")
+            return _NOT_SENT
+        if question.verb == "get":
+            return get(self.cluster, path)
         query = {"fieldValidation": "Strict" if question.is_strict else "Warn"}
         if question.verb == "apply":
             query |= {
@@ -149,9 +177,9 @@ class _Asking(Record):
         body = "application/merge-patch+json", patch
         return send(self.cluster, "PATCH", path, body, query) if patch else live
 
-    def _masked(self, reply: Reply) -> Reply:
+    def _masked(self, reply: Reply, sent: Value | None = None) -> Reply:
         """Return a reply without its object, and without secret values in its texts."""
-        secrets = secrets_of(self.question.document)
+        secrets = secrets_of(sent or self.question.document)
 
         def safe(text: str) -> str:
             return printable(" ".join(without_dumps(masked(text, secrets)).split())[:_MAX_MESSAGE])

@@ -44,4 +44,4 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
         if not (write.is_unchanged or write.refusals or write.is_deletion)
     )
     if names := [*dict.fromkeys(unasked), *["deletions"] * deletes]:
-        yield f"no dry run can test {few_names(names)}, so that is only simulated"
+        yield f"no dry run has tested {few_names(names)}, so a policy may still refuse that"

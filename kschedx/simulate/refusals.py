@@ -7,7 +7,7 @@ uncertain.
 from collections.abc import Iterator
 from functools import cache
 from itertools import groupby
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from kschedx.api.meta import Object
 from kschedx.api.pod import Pod
@@ -19,6 +19,7 @@ from kschedx.api.workloads.revision import Revision
 from kschedx.api.workloads.workload import CHANGED_FIELDS, RESTART_ANNOTATION, Workload
 from kschedx.base.record import replace
 from kschedx.cluster.events import Reported
+from kschedx.cluster.mutations.example import stored_workload
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.named_objects import NAMED, names_in
 from kschedx.cluster.ownership import Owner, template_of, templates_of
@@ -30,6 +31,7 @@ from kschedx.cluster.workload import NO_REPLICA_SET, has_failure_on_record, stat
 from kschedx.cluster.workload_progress import has_unseen_change
 from kschedx.simulate.failing_webhooks import FailingWebhooks
 from kschedx.snapshot.admission.admit import Admission
+from kschedx.snapshot.admission.unread_fields import REAL_POD
 from kschedx.snapshot.events import short_workloads
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
 from kschedx.snapshot.snapshot import Snapshot
@@ -71,11 +73,26 @@ class Refusals:
         """
         replayed = list(refusals(pod, admission, source))
         yield from replayed
-        reported = self.reported(owner, source, admission.snapshot)
+        tried = self._tried(owner, source, admission.snapshot)
+        if tried and (tried.pod_refusal or tried.doubt):
+            message = tried.pod_refusal or f"the API server may refuse its pods: {tried.doubt}"
+            is_certain = bool(tried.pod_refusal)
+            yield CreationRefusal("pod-invalid", message, about="invalid", is_certain=is_certain)
+        is_accepted = REAL_POD in pod.metadata.annotations or (tried and tried.pod)
+        reported = None if is_accepted else self.reported(owner, source, admission.snapshot)
         if reported is not None and all(refusal.code != reported.code for refusal in replayed):
             yield reported
         if reported is None or reported.code != WEBHOOK_FAILS:
             yield from self._webhooks().refusals(pod, admission.snapshot)
+
+    def _tried(self, owner: Owner, source: Object, now: Snapshot) -> Any:
+        """Return the result of a dry run of the workload's pod, unless its template has changed."""
+        tried = now.next_pods.get(owner)
+        stored = tried and stored_workload(owner, self._snapshot)
+        is_revision = isinstance(source, Revision) and Owner.of(source) != owner
+        return (
+            tried if stored and not self._differs(stored, source, is_revision=is_revision) else None
+        )
 
     def reported(self, owner: Owner, source: Object, now: Snapshot) -> CreationRefusal | None:
         """Return the refusal that is reported for a workload, unless it has ended `now`."""

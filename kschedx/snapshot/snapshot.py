@@ -195,6 +195,8 @@ class Snapshot(Record):
     """The keys of the ConfigMaps in the files whose data is not read. They are not saved."""
     dry_runs: Mapping[bytes, Any] | None = None
     """The real server's answers, by the keys of their questions; None without --dry-run=server."""
+    next_pods: Mapping[tuple[str, str, str], Any] = field(default_factory=dict)
+    """The `DryRunResult` for another pod of a workload as it was read, by the workload's name."""
     read_keys: Mapping[tuple[str, str, str], frozenset[str] | None] = field(default_factory=dict)
     """The keys that --read-keys has read, by kind, namespace and name. None is an absent object."""
     may_gain_objects: frozenset[str] = frozenset()

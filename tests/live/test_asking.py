@@ -19,6 +19,7 @@ from tests.judges.live.admission import (
     definition,
     deployment,
     named,
+    policy,
     service,
     webhooks,
 )
@@ -118,16 +119,16 @@ class Shop:
     def deployments(self):
         return self.plane.api.call("GET", "/apis/apps/v1/deployments")[1]["items"]
 
-    def settles(self, seconds):
+    def settles(self, seconds, replicas=2):
         """Return whether all Deployments get their new pods in time."""
         for _ in range(seconds * 5):
             time.sleep(0.2)
             pods = self.plane.api.call("GET", "/api/v1/pods")[1]["items"]
             states = [(d["metadata"]["generation"], d["status"]) for d in self.deployments()]
             counts = ("replicas", "updatedReplicas", "readyReplicas")
-            if len(pods) == 2 * len(states) and all(
+            if len(pods) == replicas * len(states) and all(
                 status.get("observedGeneration") == generation
-                and all(status.get(count) == 2 for count in counts)
+                and all(status.get(count) == replicas for count in counts)
                 for generation, status in states
             ):
                 return True
@@ -236,6 +237,62 @@ def test_the_verdict_is_what_then_happens(shop, name):
         shop.reset()
 
 
+def test_a_running_pod_may_be_forbidden_by_now(shop):
+    banned = list(policy("banned", "", "pods", {"expression": "false", "message": "too late"}))
+    more = deployment()
+    more["spec"]["replicas"] = 3
+    scripts = (
+        "kubectl scale deploy/web -n shop --replicas 3",
+        apply(more),
+        "kubectl delete pod -n shop -l app=web",
+        "kubectl cordon a\nkubectl uncordon a",
+    )
+
+    def refusals():
+        outputs = (shop.ask("try", "--dry-run=server", "--no-fixes", s)[0].out for s in scripts)
+        return ["too late" in flat(out) and not out.startswith("OK") for out in outputs]
+
+    shop.run(apply(*banned))
+    try:
+        time.sleep(2)
+        assert refusals() == [True, True, True, False]
+        shop.run(scripts[0])
+        assert not shop.settles(2, replicas=3)
+    finally:
+        shop.run(apply(*banned, verb="delete"))
+        time.sleep(2)
+        shop.reset()
+    assert shop.ask("try", "--dry-run=server", scripts[0])[0].out.startswith("OK")
+
+
+@pytest.mark.parametrize(
+    "script", ["kubectl set image deploy/web c=app:2", "kubectl rollout undo deploy/web"]
+)
+def test_an_accepted_pod_ends_a_reported_refusal(shop, script):
+    shop.run("kubectl set image deploy/web -n shop c=app:latest")
+    try:
+        assert not shop.settles(2)
+        assert shop.ask("try", "--dry-run=server", f"{script} -n shop")[0].out.startswith("OK")
+        shop.run(f"{script} -n shop")
+        assert shop.settles(60)
+    finally:
+        shop.reset()
+
+
+def test_the_claims_of_a_stateful_set_are_tried(shop):
+    claim = {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}
+    item = deployment("db") | {"kind": "StatefulSet"}
+    item["spec"]["volumeClaimTemplates"] = [
+        {"metadata": {"name": "data"}, "spec": claim | {"storageClassName": "gold"}}
+    ]
+
+    said, requests = shop.ask("try", "--dry-run=server", "--no-fixes", apply(item))
+
+    assert said.out.startswith("Stuck")
+    assert 'persistentvolumeclaims "data-db-1" is forbidden' in flat(said.out)
+    assert len(assert_only_dry_runs(requests)) == 2
+
+
 def test_without_the_options_nothing_is_written_and_no_secret_is_read(shop):
     said, requests = shop.ask("try", apply(needing("login", "passwrd"), WEAK))
 
@@ -272,7 +329,7 @@ def test_warnings_and_what_was_not_asked_are_notes(shop):
     out = flat(shop.ask("try", "--dry-run=server", script)[0].out)
 
     assert 'the API server warns "Validation failed' in out
-    assert "no dry run can test deletions" in out
+    assert "no dry run has tested deletions" in out
 
 
 @pytest.mark.parametrize(

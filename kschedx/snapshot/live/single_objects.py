@@ -39,7 +39,7 @@ class ServedKind(Record):
 
 
 def core_kind(kind: str) -> ServedKind:
-    """Return the place of pods, Secrets or ConfigMaps."""
+    """Return the place of pods, claims, Secrets or ConfigMaps."""
     return ServedKind("/api/v1", f"{kind.lower()}s", is_namespaced=True)
 
 

@@ -65,7 +65,7 @@ def _rules(group, resource):
     ]
 
 
-def _policy(name, group, resource, validation, action="Deny"):
+def policy(name, group, resource, validation, action="Deny"):
     version = "admissionregistration.k8s.io/v1"
     spec = {
         "matchConstraints": {"resourceRules": _rules(group, resource)},
@@ -103,6 +103,7 @@ def cluster_objects(client):
     no_latest = "object.spec.containers.all(c, !c.image.endsWith(':latest'))"
     weak = "'password ' + object.data.password + ' is weak'"
     is_strong = "!has(object.data) || !('weak' in object.data)"
+    is_classless = "!has(object.spec.storageClassName)"
     return [
         {"apiVersion": "v1", **node("a")},
         named("Namespace", "shop", namespace=""),
@@ -112,10 +113,11 @@ def cluster_objects(client):
         named("ConfigMap", "fixed", immutable=True, data={"mode": "slow"}),
         service("web"),
         deployment(),
-        *_policy("team", "apps", "deployments", {"expression": "'team' in object.metadata.labels"}),
-        *_policy("tags", "", "pods", {"expression": no_latest, "message": "latest is forbidden"}),
-        *_policy("strong", "", "secrets", {"expression": is_strong, "messageExpression": weak}),
-        *_policy("old", "", "configmaps", {"expression": "object.metadata.name != 'old'"}, "Warn"),
+        *policy("team", "apps", "deployments", {"expression": "'team' in object.metadata.labels"}),
+        *policy("tags", "", "pods", {"expression": no_latest, "message": "latest is forbidden"}),
+        *policy("strong", "", "secrets", {"expression": is_strong, "messageExpression": weak}),
+        *policy("old", "", "configmaps", {"expression": "object.metadata.name != 'old'"}, "Warn"),
+        *policy("disks", "", "persistentvolumeclaims", {"expression": is_classless}),
         _webhook("MutatingWebhookConfiguration", "inject", "pods", client),
         _webhook("ValidatingWebhookConfiguration", "deny", "pods", client),
         _webhook("ValidatingWebhookConfiguration", "veto", "configmaps", client),
