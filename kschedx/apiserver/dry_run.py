@@ -18,7 +18,6 @@ from kschedx.api.scheduling import PriorityClass, RuntimeClass
 from kschedx.api.schema import Value
 from kschedx.api.storage import PersistentVolumeClaim
 from kschedx.api.validation import Fault, InvalidField
-from kschedx.api.workloads.statefulset import StatefulSet
 from kschedx.api.workloads.workload import INVALID_POD, PodOwner, Workload
 from kschedx.apiserver.differences import WRITABLE
 from kschedx.apiserver.documents import pod_spec_in
@@ -145,7 +144,7 @@ def question_for_next_pod(write: Write, first: Snapshot) -> DryRunQuestion:
 
 
 def _pod_with_new_claims(write: Write, first: Snapshot) -> str:
-    if not (isinstance(item := write.new, StatefulSet) and item.replicas):
+    if not (isinstance(item := write.new, Workload) and item.claim_templates and item.replicas):
         return ""
     last = f"{item.name}-{item.first_ordinal + item.replicas - 1}"
     keys = (f"{item.namespace}/{each.metadata.name}-{last}" for each in item.claim_templates)

@@ -47,14 +47,13 @@ def _difference(old: Any, new: Any) -> Any:
 def trial_pod(workload: Value, question: DryRunQuestion) -> Value | None:
     """Return a pod of a workload, with its owner and its claims; None without a template."""
     kind, name = str(workload.get("kind")), str(value_at(workload, "metadata.name"))
-    path = "spec.jobTemplate.spec.template" if kind == "CronJob" else "spec.template"
-    if not isinstance(stated := value_at(workload, f"{path}.spec"), dict):
+    template = value_at(value_at(workload, "spec.jobTemplate") or workload, "spec.template")
+    if not isinstance(stated := value_at(template, "spec"), dict):
         return None
     version, kind = _CREATORS.get(kind, (str(workload.get("apiVersion")), kind))
-    dropped = {
-        *question.lacking,
-        *(["serviceAccount"] * ("serviceAccountName" in question.lacking)),
-    }
+    dropped = set(question.lacking)
+    if "serviceAccountName" in dropped:
+        dropped.add("serviceAccount")
     spec = {key: part for key, part in stated.items() if key not in dropped}
     claims = [
         value_at(c, "metadata.name") for c in value_at(workload, "spec.volumeClaimTemplates") or ()
@@ -63,7 +62,7 @@ def trial_pod(workload: Value, question: DryRunQuestion) -> Value | None:
         *({"name": c, "persistentVolumeClaim": {"claimName": f"{c}-{name}-0"}} for c in claims),
         *(each for each in spec.get("volumes") or () if each.get("name") not in claims),
     ]
-    written = value_at(workload, f"{path}.metadata") or {}
+    written = value_at(template, "metadata") or {}
     owner = {"apiVersion": version, "kind": kind, "name": name, "uid": _UID, "controller": True}
     metadata = {
         "generateName": f"{name}-",

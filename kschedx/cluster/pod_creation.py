@@ -152,6 +152,12 @@ def refusals(pod: Pod, admission: Admission, source: Object) -> Iterator[Creatio
             yield from _outside_limits(pod, limit_range.name, item, Accounting.of(admission.server))
 
 
+def dry_run_refusal(refusal: str, doubt: str) -> CreationRefusal:
+    """Return the reason for a pod whose dry run was refused, or else gave no answer."""
+    message = refusal or f"the API server may refuse its pods: {doubt}"
+    return CreationRefusal("pod-invalid", message, about="invalid", is_certain=bool(refusal))
+
+
 def namespace_deletion(snapshot: Snapshot, name: str) -> Iterator[CreationRefusal]:
     """Yield a reason if the namespace is being deleted, so that nothing can be created in it."""
     namespace = snapshot.get(Namespace, name)

@@ -43,5 +43,5 @@ def dry_run_notes(writes: Sequence[Write], cluster: Snapshot, *, deletes: bool) 
         if not (write.dry_run.is_accepted or write.dry_run.doubt)
         if not (write.is_unchanged or write.refusals or write.is_deletion)
     )
-    if names := [*dict.fromkeys(unasked), *["deletions"] * deletes]:
+    if names := [*dict.fromkeys(unasked), *(["deletions"] if deletes else [])]:
         yield f"no dry run has tested {few_names(names)}, so a policy may still refuse that"

@@ -23,7 +23,7 @@ from kschedx.cluster.mutations.example import stored_workload
 from kschedx.cluster.mutations.new_pod import next_pod_of
 from kschedx.cluster.named_objects import NAMED, names_in
 from kschedx.cluster.ownership import Owner, template_of, templates_of
-from kschedx.cluster.pod_creation import CreationRefusal, refusals
+from kschedx.cluster.pod_creation import CreationRefusal, dry_run_refusal, refusals
 from kschedx.cluster.quotas import QuotaRefusal, replica_set_refusal
 from kschedx.cluster.reported_refusals import RECORDED, WEBHOOK_FAILS, lasts, refusal_in
 from kschedx.cluster.revisions import changes_since, revisions_of, template_changes
@@ -75,9 +75,7 @@ class Refusals:
         yield from replayed
         tried = self._tried(owner, source, admission.snapshot)
         if tried and (tried.pod_refusal or tried.doubt):
-            message = tried.pod_refusal or f"the API server may refuse its pods: {tried.doubt}"
-            is_certain = bool(tried.pod_refusal)
-            yield CreationRefusal("pod-invalid", message, about="invalid", is_certain=is_certain)
+            yield dry_run_refusal(tried.pod_refusal, tried.doubt)
         is_accepted = REAL_POD in pod.metadata.annotations or (tried and tried.pod)
         reported = None if is_accepted else self.reported(owner, source, admission.snapshot)
         if reported is not None and all(refusal.code != reported.code for refusal in replayed):
