@@ -5,7 +5,6 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kschedx.apiserver.write import Write
 from kschedx.base.errors import KschedxError, UsageError
 from kschedx.cli import garbage_collection
 from kschedx.cli.live_cluster import LiveCluster
