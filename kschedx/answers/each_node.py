@@ -2,7 +2,7 @@
 
 import itertools
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Final, TypeVar
 
@@ -114,15 +114,20 @@ class EachCase(Record, dict=True):
     def _results(self, cases: Sequence[Case], what: str) -> list[SimulatedCase]:
         """Return the result of each case. It is simulated unless it follows from others."""
         known = KnownCases(self._plane, self.snapshot)
-        first = self._map(Case.simulate, list(known.first_to_simulate(cases)), what)
-        results = {(each.report.domain, each.report.name): each for each in first}
-        for result in first:
-            known.add(result)
-        left = [case for case in cases if (case.domain, case.name) not in results]
-        results |= {("", c.name): found for c in left if (found := known.result_of(c))}
-        if left := [case for case in left if ("", case.name) not in results]:
-            results |= {("", r.report.name): r for r in self._map(Case.simulate, left, what)}
-        return [results[case.domain, case.name] for case in cases]
+        results: dict[tuple[str, str], SimulatedCase] = {}
+
+        def simulate(some: Iterable[Case]) -> None:
+            for result in self._map(Case.simulate, list(some), what):
+                results[result.report.domain, result.report.name] = result
+                known.add(result)
+
+        simulate(known.first_to_simulate(cases))
+        for case in cases:
+            if case.key not in results and (result := known.result_of(case)):
+                results[case.key] = result
+        if left := [case for case in cases if case.key not in results]:
+            simulate(left)
+        return [results[case.key] for case in cases]
 
     def _map(self, work: Callable[[Case], T], cases: Sequence[Case], what: str) -> list[T]:
         """Do the work for each case, in several processes if the cluster is large."""
@@ -167,11 +172,9 @@ class EachCase(Record, dict=True):
                 wanted.setdefault((each.domain, each.cases[0]), []).append(each)
 
         def complete(case: Case) -> list[FragileWorkload]:
-            return case.completed(wanted[case.domain, case.name], with_options=with_options)
+            return case.completed(wanted[case.key], with_options=with_options)
 
-        parts = self._map(
-            complete, [case for case in cases if (case.domain, case.name) in wanted], "options"
-        )
+        parts = self._map(complete, [case for case in cases if case.key in wanted], "options")
         completed = {identity_of(each): each for part in parts for each in part}
         return replace(
             report,

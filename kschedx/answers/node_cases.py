@@ -38,6 +38,10 @@ class Case(Record):
     scenario: Scenario
     domain: str = ""
 
+    @property
+    def key(self) -> tuple[str, str]:
+        return self.domain, self.name
+
     def stages(self) -> Iterator[Assessed]:
         """Assess the case. A blocked drain is assessed again without each blocker in turn."""
         # With caches of its own, each case gets the answer that it gets alone.
@@ -45,7 +49,9 @@ class Case(Record):
         scenario: Scenario | None = replace(self.scenario, control_plane=plane)
         for _ in range(_MAX_BLOCKERS):
             if scenario is not None:
-                yield (assessed := assess(scenario, Depth(explains=1)))
+                # Without some budgets, only what else blocks the drain is of interest.
+                depth = Depth(explains=1, samples=scenario.snapshot is self.scenario.snapshot)
+                yield (assessed := assess(scenario, depth))
                 scenario = _without_first_blocker(assessed)
 
     def simulate(self) -> SimulatedCase:
@@ -65,17 +71,21 @@ class Case(Record):
         from kschedx.safety.options.search import first_option
 
         found = {identity_of(each): each for each in wanted}
-        open_keys = set(found)
+        open_keys, for_all_blockers = set(found), None
         for stage in (each for each in self.stages() if not _routine_refusals(each)):
             for each, risk in self._workloads(stage):
-                if (key := identity_of(each)) in open_keys and each.fragility is found[
-                    key
-                ].fragility:
-                    open_keys.remove(key)
-                    with work_limit_for(self.scenario.snapshot).applied():
-                        explained = each.risk if risk.cause else stage.explained(each.risk)
-                        option = first_option(stage, risk) if with_options else None
-                    found[key] = replace(found[key], risk=explained, option=option)
+                key, blocks = identity_of(each), each.fragility is Fragility.BLOCKS
+                if key not in open_keys or each.fragility is not found[key].fragility:
+                    continue
+                open_keys.remove(key)
+                with work_limit_for(self.scenario.snapshot).applied():
+                    explained = each.risk if risk.cause else stage.explained(each.risk)
+                    option = for_all_blockers if blocks else None
+                    if with_options and option is None:
+                        option = first_option(stage, risk)
+                if blocks and option and option.complete and len(option.edits) == 1:
+                    for_all_blockers = option  # the drain completes with it
+                found[key] = replace(found[key], risk=explained, option=option)
             if not open_keys:
                 break
         return list(found.values())
@@ -83,7 +93,7 @@ class Case(Record):
     def _workloads(self, stage: Assessed) -> Iterator[tuple[FragileWorkload, Risk]]:
         """Yield the entries of the list that a stage shows, each with its risk in that stage."""
         has_all_budgets = stage.worst.scenario.snapshot is self.scenario.snapshot
-        risks = stage.assessment.risks
+        risks = (stage if has_all_budgets else stage.summaries[None]).assessment.risks
         for risk in risks[:1] if stage.worst.world.stopped_because else risks:  # the rest follows
             fragility = fragility_of(risk, stage.worst.world)
             if has_all_budgets or fragility is Fragility.BLOCKS:

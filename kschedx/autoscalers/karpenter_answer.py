@@ -5,7 +5,7 @@ from functools import partial
 from itertools import takewhile
 
 from kschedx.api.karpenter import READY_CONDITIONS, NodePool, NodePoolCondition
-from kschedx.api.node import Node
+from kschedx.api.node import PREFER_NO_SCHEDULE, Node
 from kschedx.api.pod import Pod
 from kschedx.autoscalers.autoscaler import AddedNode, Autoscaler, mark_unschedulable, new_names
 from kschedx.autoscalers.catalogue import Catalogue
@@ -19,6 +19,7 @@ from kschedx.autoscalers.karpenter.pool_answers import PoolAnswers
 from kschedx.autoscalers.karpenter.provisioner import Plan, Provisioner, request_of
 from kschedx.autoscalers.karpenter.refusals import LimitReached, NoInstanceType
 from kschedx.autoscalers.karpenter.state import StateNode
+from kschedx.autoscalers.karpenter.topology_group import untolerated_taints
 from kschedx.autoscalers.karpenter.unknown_labels import doubtful_label
 from kschedx.autoscalers.karpenter.volumes import unread_kind
 from kschedx.autoscalers.reasons import Reason, Why
@@ -62,7 +63,7 @@ class _Planning:
         self.snapshot = snapshot
         self.first = first
         self._karpenter = karpenter
-        self._if_free: dict[str, Plan] = {}
+        self._if_free: dict[tuple[str, bool], Plan] = {}
 
     @cached_property
     def _all(self) -> list[Plan]:
@@ -77,20 +78,33 @@ class _Planning:
         refusing = [each for each in self._all if pod.key in each.refused]
         return next((each for each in self._all if each.new_node_for(pod)), refusing[-1])
 
-    def if_free(self, name: str) -> Plan:
+    def if_free(self, pod: Pod, name: str) -> Plan:
         """Return the pass as if a NodePool were Ready, unlimited, and got all that it orders."""
-        if name not in self._if_free:
-            node_pool, karpenter = (
-                self.snapshot.all(NodePool)[name].with_limits({}),
-                self._karpenter,
-            )
+        node_pool, karpenter = self.snapshot.all(NodePool)[name], self._karpenter
+        key = name, _is_kept_off(pod, node_pool)
+        if key not in self._if_free:
             conditions = tuple(NodePoolCondition(name, "True") for name in READY_CONDITIONS)
-            free = replace(node_pool, status=replace(node_pool.status, conditions=conditions))
-            snapshot = karpenter.launches.without_sold_out(
-                self.snapshot.with_objects((free,)), name
+            status = replace(node_pool.status, conditions=conditions)
+            snapshot = self.snapshot.with_objects(
+                [replace(node_pool.with_limits({}), status=status)]
             )
-            self._if_free[name] = karpenter.provisioner.plan(snapshot)
-        return self._if_free[name]
+            if not _is_kept_off(pod, node_pool):
+                snapshot = snapshot.without_object(Pod, *self._unrelated_to(node_pool))
+            available = karpenter.launches.without_sold_out(snapshot, name)
+            self._if_free[key] = karpenter.provisioner.plan(available)
+        return self._if_free[key]
+
+    def _unrelated_to(self, node_pool: NodePool) -> list[str]:
+        """Return the waiting pods that a NodePool does not take, unless a pod may need them."""
+        pods = [pod for pod in self.first.waiting if not pod.spec.node_name]
+        if any(pod.spec.affinity and pod.spec.affinity.pod_affinity for pod in pods):
+            return []
+        return [pod.key for pod in pods if _is_kept_off(pod, node_pool)]
+
+
+def _is_kept_off(pod: Pod, node_pool: NodePool) -> bool:
+    taints = untolerated_taints(node_pool.spec.template.spec.taints, pod.spec.tolerations)
+    return any(taint.effect != PREFER_NO_SCHEDULE for taint in taints)
 
 
 class KarpenterAnswers(Autoscaler):
@@ -190,7 +204,8 @@ class KarpenterAnswers(Autoscaler):
             return replace(base, reason=reason)
         request = request_of(pod, snapshot, karpenter.provisioner.settings)
         known = karpenter.catalogue, self._launches
-        pools = PoolAnswers(request, planned, base.own_pools, snapshot, *known, planning.if_free)
+        if_free = partial(planning.if_free, pod)
+        pools = PoolAnswers(request, planned, base.own_pools, snapshot, *known, if_free)
         answers = tuple(pools.all())
         return replace(
             base,

@@ -1,6 +1,6 @@
 """An immutable view of a pod, with the derived values that scheduling rules read."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Hashable, Mapping
 from typing import Final, Self
 
 from kschedx.api.pod import Pod, PodSpec
@@ -118,3 +118,9 @@ class PodView(Record, dict=True, eq=False):
 
 spec_text: Final[Callable[[PodSpec], str]] = cached_by_identity(repr, 4096)
 """Returns a pod's spec as a key. The new pods of a workload share one spec."""
+
+
+def replica_key(pod: Pod) -> Hashable:
+    """Return a key that is equal for pods with the same needs, rules and labels."""
+    name = pod.name if pod.spec.volumes else ""  # a claim may have the pod's name
+    return pod.namespace, spec_text(pod.spec), frozenset(pod.labels.items()), name

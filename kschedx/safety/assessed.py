@@ -65,6 +65,8 @@ class Depth(Record):
 
     order: str = "both"
     """Which order of events to simulate: the "worst" case, the "best" case or "both"."""
+    samples: bool = True
+    """Whether to try further orders of events and times, which only widen the effects."""
     new_pods: bool = True
     """Whether to try if a pod that is created during a rollout could block it."""
     undo: bool = True
@@ -100,10 +102,11 @@ def assess_orders(scenario: Scenario, depth: Depth) -> Assessed:
     runs = [explored.worst, *(run for run in explored.all_runs if run is not explored.worst)]
     rollouts, drain = _analyse_rollouts(runs, depth), _analyse_drain(runs)
     runs = _with_variants(runs, [*filter(None, [drain]), *rollouts])
-    effects, is_one_of_many = _effects(runs, samples=depth.order == "both")
+    samples = depth.samples and depth.order == "both"
+    effects, is_one_of_many = _effects(runs, samples=samples)
     search = Search(explored.runs, explored.complete, max(MAX_RUNS, explored.runs))
     assessed = Assessed(depth, runs, rollouts, drain, effects, search, is_one_of_many)
-    if depth.order == "both" and (worse := with_other_times(runs[0], effects)):
+    if samples and (worse := with_other_times(runs[0], effects)):
         runs, effects = [*runs, worse[0]], worse[1]
         return replace(assessed, runs=runs, effects=effects, depends_on_times=True)
     return assessed

@@ -27,7 +27,7 @@ from kschedx.cluster.daemon_pods import first_pods
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import ZONE
-from kschedx.cluster.pod_view import PodView, spec_text
+from kschedx.cluster.pod_view import PodView, replica_key
 from kschedx.cluster.views import ClusterView
 from kschedx.ecosystem.karpenter import NODE_POOL
 from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, EXPENDABLE_PRIORITY_CUTOFF, KARPENTER
@@ -98,7 +98,7 @@ def mark_unknown_scale_ups(world: World, pods: Iterable[LivePod]) -> None:
 
 
 def _is_doomed(world: World, live: LivePod) -> bool:
-    """Return whether no new node helps a pod, as a failed one has its disk ."""
+    """Return whether no new node helps a pod, as a failed one has its disk."""
     if not world.failed_nodes:
         return False
     disks = world.attachments.elsewhere(live.pod, world.snapshot)
@@ -190,9 +190,9 @@ def _is_no_better(now: Snapshot, before: Snapshot) -> bool:
 
 
 class _Chances(Record):
-    """Whether pods may get a new node, while the nodes and claims are those in `objects`."""
+    """Whether pods may get a new node, while the nodes and claims are those of `snapshot`."""
 
-    objects: Mapping[type[Object], Mapping[str, Object]]
+    snapshot: Snapshot
     model: Autoscaler
     by_pod: dict[Hashable, bool]
     """The answers, for all pods that are alike."""
@@ -215,7 +215,7 @@ class AutoscalerLoop:
         self._chances: _Chances | None = None
         self._outside = cached_by_identity(self._outside_lost_zones, _MAX_CACHED_SPECS)
         self._scan_planned = False
-        self._last_synced: object = None
+        self._last_synced: tuple[Snapshot, object] | None = None
         self._seen: tuple[object, Seconds] = ((), -1)
         """The pending pods and the time of the cluster's latest change, as of the last scan.
 
@@ -235,8 +235,11 @@ class AutoscalerLoop:
 
     def _is_as_last_time(self) -> bool:
         world, last = self._world, self._last_synced
-        self._last_synced = world.cluster, world.pods_changed_at, len(self._starting_nodes)
-        return self._last_synced == last
+        state = world.cache.waiting, world.pods_changed_at, len(self._starting_nodes)
+        self._last_synced = world.snapshot, state
+        if last is None or last[1] != state:
+            return False
+        return last[0].differs_only_in([PodDisruptionBudget], world.snapshot)
 
     def _state(self, waiting: Mapping[str, LivePod]) -> tuple[object, Seconds]:
         return tuple(live.uid for live in waiting.values()), self._world.pods_changed_at
@@ -317,16 +320,19 @@ class AutoscalerLoop:
     def _has_chance(self, pod: Pod) -> bool:
         if self._was_hopeless(pod):
             return False
-        cluster = self._world.cluster
-        objects = dict(cluster.snapshot.objects)
-        objects.pop(PodDisruptionBudget, None)  # their status changes with the pods
-        if self._chances is None or self._chances.objects != objects:
-            self._chances = _Chances(objects, self._autoscaling.of(cluster), {})
-        name = pod.name if pod.spec.volumes else ""  # a claim may have the pod's name
-        key = pod.namespace, name, pod.metadata.controller, spec_text(pod.spec)
-        if key not in self._chances.by_pod:
-            self._chances.by_pod[key] = self._chances.model.may_add_for(pod)
-        return self._chances.by_pod[key]
+        chances, key = self._current_chances(), (pod.metadata.controller, replica_key(pod))
+        if key not in chances.by_pod:
+            chances.by_pod[key] = chances.model.may_add_for(pod)
+        return chances.by_pod[key]
+
+    def _current_chances(self) -> _Chances:
+        last, now = self._chances, self._world.snapshot
+        if last is not None and last.snapshot.differs_only_in([PodDisruptionBudget], now):
+            return last
+        known = last.by_pod if last is not None and _is_no_better(now, last.snapshot) else {}
+        hopeless = {key: False for key, has_chance in known.items() if not has_chance}
+        self._chances = _Chances(now, self._autoscaling.of(self._world.cluster), hopeless)
+        return self._chances
 
     def _was_hopeless(self, pod: Pod) -> bool:
         """Return whether a pod had no chance at the start, and nodes were only closed or added."""

@@ -95,6 +95,10 @@ class PodTable:
         """Return all pods, which is slow in a large cluster."""
         return self.with_keys(self)
 
+    def created(self) -> list[LivePod]:
+        """Return the pods that the snapshot does not have, the oldest first."""
+        return self.with_keys(self._created)
+
     def items(self) -> list[tuple[str, LivePod]]:
         return list(zip(self, self.values(), strict=True))
 

@@ -201,7 +201,7 @@ class Simulation:
         doubt_resizes(self.world)
 
     def _run_events(self, until: Callable[[], bool] | None) -> None:
-        pods = sum(len(self.world.store.pods_of_workload(owner)) for owner in self.world.watched)
+        pods = sum(map(self.world.store.count_pods_of_workload, self.world.watched))
         for _ in range(MAX_EVENTS + _EVENTS_PER_POD * pods):
             self._settle()
             if until is not None and until():

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import copy
 from collections import Counter
+from operator import attrgetter
+from typing import Final
 
 from kschedx.api.meta import Object, kind_name
 from kschedx.api.storage import PersistentVolumeClaim
@@ -13,6 +15,8 @@ from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.pod_table import PodTable
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
+
+_IS_ACTIVE: Final = attrgetter("active")
 
 
 class ObjectStore:
@@ -127,22 +131,26 @@ class ObjectStore:
 
     def active_pods_of(self, owner: Owner) -> list[LivePod]:
         """Return an owner's pods that are neither finished nor being deleted, in any order."""
-        return [live for live in self.pods.with_keys(self.pods.keys_of(owner)) if live.active]
+        return list(filter(_IS_ACTIVE, self.pods.with_keys(self.pods.keys_of(owner))))
 
     def pods_of_workload(self, owner: Owner) -> list[LivePod]:
         """Return the pods of a workload.
 
         For a Deployment, these are the pods of its ReplicaSets.
         """
+        return [live for each in self._pod_owners(owner) for live in self.pods_of(each)]
+
+    def count_pods_of_workload(self, owner: Owner) -> int:
+        return sum(len(self.pods.keys_of(each)) for each in self._pod_owners(owner))
+
+    def _pod_owners(self, owner: Owner) -> list[Owner]:
         kind = WORKLOADS_BY_NAME.get(owner.kind)  # the workload itself may not be stored
         stored = self.workloads.get(owner)
         if stored is not None and stored.members:
-            sets = sorted(self.with_replica_sets(owner))
-        elif kind is not None and kind.uses_replica_sets:
-            sets = sorted(self.replica_sets_of(owner))
-        else:
-            return self.pods_of(owner)
-        return [live for replica_set in sets for live in self.pods_of(replica_set)]
+            return sorted(self.with_replica_sets(owner))
+        if kind is not None and kind.uses_replica_sets:
+            return sorted(self.replica_sets_of(owner))
+        return [owner]
 
     def user_of(self, claim: PersistentVolumeClaim) -> str | None:
         """Return the key of a pod that still uses the PersistentVolumeClaim, if there is one.

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cache
 from typing import Any, Final, TypeVar
 
@@ -317,6 +317,17 @@ class Snapshot(Record):
     def changed_keys(self, kind: type[Object], other: Snapshot) -> list[str]:
         """Return the keys of one kind's objects that `other` has removed, added or replaced."""
         return changed_keys(self.all(kind), other.all(kind))
+
+    def differs_only_in(self, kinds: Collection[type[Object]], other: Snapshot) -> bool:
+        """Return True only if `other` is this snapshot, with changes to objects of these kinds."""
+        if other is self:
+            return True
+        own, others = self.objects, other.objects
+        return (
+            own.keys() == others.keys()
+            and all(own[kind] is others[kind] or kind in kinds for kind in own)
+            and replace(self, objects=others, as_stored=other.as_stored) == other
+        )
 
     def with_objects(self, items: Iterable[Object]) -> Snapshot:
         """Return a snapshot with these objects added, replacing any of the same kind and key."""

@@ -12,12 +12,13 @@ from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
 from kschedx.autoscalers.karpenter import room
 from kschedx.autoscalers.karpenter.cluster_state import StateNodes
-from kschedx.autoscalers.karpenter.compatibility import is_met
+from kschedx.autoscalers.karpenter.compatibility import are_compatible, is_met
 from kschedx.autoscalers.karpenter.daemons import DaemonPods
 from kschedx.autoscalers.karpenter.host_ports import HostPortUsage
 from kschedx.autoscalers.karpenter.machines import InstanceTypeFilter
 from kschedx.autoscalers.karpenter.request import PodToProvision
 from kschedx.autoscalers.karpenter.requirements import (
+    KarpenterRequirement,
     Requirements,
     intersect_requirements,
 )
@@ -52,7 +53,7 @@ class SharedByExisting(Record):
 class ExistingNode:
     """An existing or starting node, with the pods assigned to it in this provisioning pass.
 
-    Most nodes reject a pod for their room, taints or labels. All else is computed on first use.
+    It is asked only about pods that tolerate its taints. Most facts are computed on first use.
     """
 
     def __init__(self, source: StateNode, shared: SharedByExisting) -> None:
@@ -120,10 +121,8 @@ class ExistingNode:
         """
         pod = request.pod
         if (
-            not room.fits(request.needs, self.source.free)
-            or untolerated_taints(self.taints, pod.spec.tolerations)
+            not room.fits(request.needs, self._room)
             or not is_met(self._requirements, request.requirements)
-            or not room.fits(request.needs, self._room)
             or self._too_many_volumes(request)
             or self._ports.conflict(pod)
         ):
@@ -155,16 +154,23 @@ class ExistingNodes:
         self._candidates: dict[Hashable, list[ExistingNode]] = {}
 
     def candidates(self, request: PodToProvision) -> list[ExistingNode]:
-        """Return the nodes with tolerated taints that had the pod's cpu free before the pass."""
-        key = tolerations, cpu_milli = request.pod.spec.tolerations, request.needs.get(CPU, 0)
+        """Return the nodes whose taints and labels suit the pod, and that had its cpu free."""
+        tolerations, wanted = request.pod.spec.tolerations, request.requirements
+        cpu_milli = request.needs.get(CPU, 0)
+        key = tolerations, tuple(wanted.values()), cpu_milli
         if key not in self._candidates:
-            groups = self._nodes.grouped(_taints)
-            tolerated = (
-                groups[each] for each in groups if not untolerated_taints(each, tolerations)
+            groups = self._nodes.grouped(_Likeness(tuple(sorted(wanted))))
+            charge(Units.NODE_OR_POD_PASSED * len(groups))
+            suiting = (
+                ids
+                for (free, taints, labels), ids in groups.items()
+                if free >= cpu_milli
+                and not untolerated_taints(taints, tolerations)
+                and are_compatible({each.key: each for each in labels}, wanted)
             )
-            nodes = [self._nodes.by_id[each] for each in sorted(chain(*tolerated))]
-            charge(Units.NODE_OR_POD_PASSED * len(nodes))
-            self._candidates[key] = self._sorted(n for n in nodes if n.free_cpu_milli >= cpu_milli)
+            self._candidates[key] = self._sorted(
+                map(self._nodes.by_id.__getitem__, sorted(chain(*suiting)))
+            )
         return self._candidates[key]
 
     @property
@@ -179,5 +185,14 @@ class ExistingNodes:
         return [self._used[node] for node in ordered]
 
 
-def _taints(node: StateNode) -> list[tuple[Taint, ...]]:
-    return [] if node.is_being_deleted else [node.taints]
+_Like = tuple[int, tuple[Taint, ...], tuple[KarpenterRequirement, ...]]
+
+
+class _Likeness(Record):
+    """Groups nodes by their free cpu, their taints and some of their labels."""
+
+    keys: tuple[str, ...]
+
+    def __call__(self, node: StateNode) -> list[_Like]:
+        labels = tuple(filter(None, map(node.requirements_with_host.get, self.keys)))
+        return [] if node.is_being_deleted else [(node.free_cpu_milli, node.taints, labels)]

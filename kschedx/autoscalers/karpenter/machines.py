@@ -265,6 +265,8 @@ class InstanceTypeFilter:
         self._with_room = frozenset(each for each in machines if room.fits({}, each.allocatable))
         self._sizes = cache(self._find_sizes)
         self._from = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_from)
+        self._common = lru_cache(_MAX_CACHED_REQUIREMENTS)(frozenset.intersection)
+        self.largest_capacity = lru_cache(_MAX_CACHED_REQUIREMENTS)(_largest_capacity)
         self._matching = lru_cache(_MAX_CACHED_REQUIREMENTS)(self._find_matching)
 
     def _sold_to(self, node_pool: str) -> tuple[ParsedInstanceType, ...]:
@@ -333,7 +335,7 @@ class InstanceTypeFilter:
             daemon for daemon in load.daemons if pod is None or not daemon.ports.conflict(pod)
         ]
         suit, sold = self.compatible_types(requirements)
-        able = self._large_enough(machines & suit & sold, groups, needs)
+        able = self._large_enough(self._common(machines, suit, sold), groups, needs)
         choice = unmet_min_values(able, requirements)
         if able and (relax_min_values or not choice):
             return able, choice
@@ -358,7 +360,8 @@ class InstanceTypeFilter:
         for group in groups:
             whole = room.total(needs, group.needs).items()
             large = (self._from(name, bisect_left(self._sizes(name), need)) for name, need in whole)
-            found |= machines.intersection(group.machines, self._with_room, *large)
+            able = self._common(machines, group.machines, self._with_room, *large)
+            found = found | able if found else able
         return found
 
     def _find_sizes(self, resource: str) -> list[int]:
@@ -368,6 +371,10 @@ class InstanceTypeFilter:
         """Return the instance types that have the size at this place, or a larger one."""
         sizes = set(self._sizes(resource)[place:])
         return frozenset(m for m in self._machines if m.allocatable.get(resource, 0) in sizes)
+
+
+def _largest_capacity(machines: frozenset[ParsedInstanceType]) -> ResourceAmounts:
+    return room.largest(machine.capacity for machine in machines)
 
 
 def _tests(

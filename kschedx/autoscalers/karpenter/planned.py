@@ -16,7 +16,7 @@ from kschedx.api.node import Node, NodeSpec, NodeStatus
 from kschedx.api.pod import Pod
 from kschedx.api.quantity import CPU
 from kschedx.autoscalers.karpenter import room
-from kschedx.autoscalers.karpenter.compatibility import mismatch
+from kschedx.autoscalers.karpenter.compatibility import are_compatible, mismatch
 from kschedx.autoscalers.karpenter.machines import (
     DaemonOverheadGroup,
     InstanceTypeFilter,
@@ -232,9 +232,10 @@ class PlannedNode:
         self._volumes: ClaimsByDriver = {}
         self._most_cpu = 0
 
-    def is_full_for(self, request: PodToProvision) -> bool:
-        """Return whether even its largest instance type lacks the pod's cpu. `fit` is slower."""
-        return self.needs.get(CPU, 0) + request.needs.get(CPU, 0) > self._most_cpu
+    def evidently_rejects(self, request: PodToProvision) -> bool:
+        """Return whether it lacks the pod's cpu or labels. `fit` is slower, as it says why."""
+        is_full = self.needs.get(CPU, 0) + request.needs.get(CPU, 0) > self._most_cpu
+        return is_full or not are_compatible(self.requirements, request.requirements)
 
     def fit(self, request: PodToProvision, *, relax_min_values: bool) -> Fit | NodePoolRefusal:
         """Return the node's state with the pod added, or the reason why the pod does not fit.

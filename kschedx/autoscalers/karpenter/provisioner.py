@@ -92,6 +92,8 @@ class Plan(Record, dict=True):
 
     Karpenter starts no new provisioning pass until all NodeClaims are launched.
     """
+    waiting: Sequence[Pod] = ()
+    """The pods for which the pass seeks a node."""
     existing: Mapping[str, tuple[Pod, ...]] = field(default_factory=dict)
     """The pending pods that fit on existing or starting nodes, by node name."""
     starting: tuple[StateNode, ...] = ()
@@ -186,6 +188,7 @@ class Provisioner:
             rejected,
             tuple(sorted(passed_over)),
             waits_for_launch=any(not claim.status.provider_id for claim in claims),
+            waiting=waiting,
         )
         if not node_pools or not waiting:
             refused = {pod.key: NodePoolRefusals(overall=messages.NO_NODE_POOLS) for pod in waiting}
@@ -365,9 +368,8 @@ class _Pass:
             existing.rejected_keys.add(request.equivalence_key)
         self.planned.sort(key=lambda node: len(node.pods))
         for node in self.planned:
-            if (cacheable and request.equivalence_key in node.rejected_keys) or node.is_full_for(
-                request
-            ):
+            is_known = cacheable and request.equivalence_key in node.rejected_keys
+            if is_known or node.evidently_rejects(request):
                 continue
             fit = node.fit(request, relax_min_values=False)
             if isinstance(fit, Fit):
@@ -418,7 +420,7 @@ class _Pass:
         node.add(request, fit)
         self.planned.append(node)
         name = node.template.name
-        used = room.largest(instance_type.capacity for instance_type in node.machines)
+        used = self._shared.market.largest_capacity(node.machines)
         self._limits[name] = room.subtract(self._limits[name], used)
 
     def _within_limits(self, template: Template) -> frozenset[ParsedInstanceType] | LimitReached:

@@ -13,7 +13,7 @@ from kschedx.api.pod import Affinity, Pod, PodAffinity, Toleration
 from kschedx.autoscalers.karpenter.requirements import Requirements, of_pod
 from kschedx.autoscalers.karpenter.room import ResourceAmounts
 from kschedx.base.record import Record, cached_property, replace
-from kschedx.cluster.pod_view import spec_text
+from kschedx.cluster.pod_view import replica_key, spec_text
 
 
 class PodToProvision(Record, dict=True):
@@ -50,8 +50,7 @@ class PodToProvision(Record, dict=True):
     @cached_property
     def replica_key(self) -> Hashable:
         """A key that is equal for pods to which the same rules about other pods apply too."""
-        name = self.pod.name if self.pod.spec.volumes else ""  # a claim may have the pod's name
-        return self.equivalence_key, frozenset(self.pod.labels.items()), name
+        return replica_key(self.pod)
 
     def with_relaxed_pod(self, pod: Pod, *, preferences: bool) -> PodToProvision:
         """Return a copy that holds `pod`, a version of the same pod with fewer preferences.

@@ -177,10 +177,9 @@ def intersect_requirements(
     """Return the base requirements intersected with the additional ones."""
     result = dict(base)
     for requirement in more:
-        existing = result.get(requirement.key)
-        result[requirement.key] = (
-            requirement if existing is None else requirement.intersect(existing)
-        )
+        existing = result.setdefault(requirement.key, requirement)
+        if existing is not requirement:
+            result[requirement.key] = requirement.intersect(existing)
     return result
 
 

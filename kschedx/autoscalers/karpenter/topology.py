@@ -40,7 +40,7 @@ from kschedx.autoscalers.karpenter.topology_group import (
     untolerated_taints,
 )
 from kschedx.autoscalers.karpenter.upstream_messages import AFFINITY, ANTI_AFFINITY, SPREAD
-from kschedx.cluster.pod_view import spec_text
+from kschedx.cluster.pod_view import replica_key
 from kschedx.ecosystem.karpenter import HOSTNAME
 
 
@@ -92,7 +92,7 @@ class Topology:
         if not (pod.spec.affinity or pod.spec.topology_spread_constraints):
             self._rules.of_owner.pop(pod.key, None)
             return
-        key = pod.namespace, frozenset(pod.labels.items()), spec_text(pod.spec)
+        key = replica_key(pod)
         if key not in self._of_replicas:
             shared = {self._rules.shared(rule, is_counted=False) for rule in self._rules_of(pod)}
             self._of_replicas[key] = sorted(shared, key=attrgetter("number"))

@@ -328,20 +328,19 @@ class Remedies(Record):
 
     def _find_nodes(self) -> list[Edits]:
         stuck, plan, options = self.simulated, self.plan, list[Edits]()
+        room_for = room_for_drain(stuck, plan)
         if stuck.awaited:
-            for_all = room_for_drain(
-                stuck,
-                plan,
+            for_all = room_for(
                 lambda run: [
                     *run.awaited,
                     *run.left_pending,
                     *competitors_for_new_node(stuck, run),
                 ],
             ).find()
-            alone = room_for_drain(stuck, plan, lambda run: run.awaited).find()
+            alone = room_for(lambda run: run.awaited).find()
             adds = any(isinstance(edit, AddNode) for edit in alone)
             options = [for_all] if for_all and adds else [for_all, alone]
-        return options if any(options) else [room_for_drain(stuck, plan).find()]
+        return options if any(options) else [room_for(lambda run: run.left_pending).find()]
 
     def move_pods(self) -> Iterator[DrainTrial]:
         """Move a few replicas between the other nodes, so that the evicted pods find room."""
@@ -350,7 +349,7 @@ class Remedies(Record):
             yield from self._with_room(Remedies._find_moves)
 
     def _find_moves(self) -> list[Edits]:
-        room = room_for_drain(self.simulated, self.plan, lambda r: [*r.awaited, *r.left_pending])
+        room = room_for_drain(self.simulated, self.plan)(lambda r: [*r.awaited, *r.left_pending])
         return [room.find_moves(at_any_price=False)]
 
     def _with_room(self, find: Callable[[Remedies], list[Edits]]) -> Iterator[DrainTrial]:
@@ -533,3 +532,12 @@ REMEDIES: Final[tuple[Remedy, ...]] = (
     Remedies.allow_one_eviction,
     Remedies.loosen_in_resource,
 )
+PREFERRED_REMEDIES: Final[tuple[Remedy, ...]] = (
+    Remedies.respect_cordon,
+    Remedies.narrow_budget,
+    Remedies.one_at_a_time,
+    Remedies.reorder_nodes,
+    Remedies.add_node,
+    Remedies.count_in_pods,
+)
+"""Those whose edits can be of a kind that comes before `RemedyKind.STEP_ASIDE`."""

@@ -1,7 +1,7 @@
 """The room and the looser rules with which the pods that a budget awaits get nodes."""
 
 from collections.abc import Callable, Iterator
-from functools import cache
+from functools import cache, partial
 from typing import Final
 
 from kschedx.api.workloads.workload import Rollable
@@ -21,6 +21,8 @@ from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.world import World
 
 _MAX_NEW_NODES: Final = 200
+Wanted = Callable[[SimulatedMaintenance], list[LivePod]]
+"""Returns the pods of a simulation that are still Pending, and should not be."""
 
 
 def looser_rules(world: World, live: LivePod, item: Rollable) -> Iterator[Edits]:
@@ -40,33 +42,36 @@ def looser_rules(world: World, live: LivePod, item: Rollable) -> Iterator[Edits]
 
 
 def room_for_drain(
-    simulated: SimulatedMaintenance,
-    plan: Maintenance,
-    wanted: Callable[[SimulatedMaintenance], list[LivePod]] = lambda run: run.left_pending,
-) -> MoreRoom:
-    """Return the search for the nodes or moves with which no `wanted` pod stays Pending.
+    simulated: SimulatedMaintenance, plan: Maintenance
+) -> Callable[[Wanted], MoreRoom]:
+    """Return the search for the nodes or moves with which no wanted pod stays Pending.
 
-    Other pods that were Pending already are scheduled first, so they need room too.
+    Other pods that were Pending already are scheduled first, so they need room too. The searches
+    for different pods share their simulations.
     """
-    cluster = plan.cluster
+    cluster, plane = plan.cluster, plan.control_plane
+    pods = sum(len(cluster.nodes[name].pods) for name in plan.nodes) + len(cluster.waiting)
 
     @cache
-    def simulate(edits: Edits) -> Ending:
-        after = (
-            with_node_edits(plan, edits).simulate(simulated.choices.repeat())
-            if edits
-            else simulated
-        )
+    def run_with(edits: Edits) -> SimulatedMaintenance:
+        choices = simulated.choices.repeat()
+        return with_node_edits(plan, edits).simulate(choices) if edits else simulated
+
+    def simulate(wanted: Wanted, edits: Edits) -> Ending:
+        after = run_with(edits)
         pending = [live for live in wanted(after) if live.key not in after.world.not_checked]
         return Ending(not pending, lambda: evidence_of(after.world, pending[0]))
 
-    pods = sum(len(cluster.nodes[name].pods) for name in plan.nodes) + len(cluster.waiting)
-    scheduler = plan.control_plane.scheduler
-    closed = plan.nodes
-    if plan.replacement and not all(map(simulated.is_new, wanted(simulated))):
-        closed = (simulated.stopped_at,)  # a node whose turn comes later can be used until then
-    most, autoscaling = min(pods, _MAX_NEW_NODES), plan.control_plane.autoscaling
-    return MoreRoom(cluster, scheduler, simulate, most, plan.nodes, closed, autoscaling)
+    def room_for(wanted: Wanted) -> MoreRoom:
+        closed = plan.nodes
+        if plan.replacement and not all(map(simulated.is_new, wanted(simulated))):
+            closed = (simulated.stopped_at,)  # a node whose turn comes later can be used until then
+        most, ending = min(pods, _MAX_NEW_NODES), cache(partial(simulate, wanted))
+        return MoreRoom(
+            cluster, plane.scheduler, ending, most, plan.nodes, closed, plane.autoscaling
+        )
+
+    return room_for
 
 
 def competitors_for_new_node(

@@ -10,6 +10,7 @@ from kschedx.fixes.fix import Fix
 from kschedx.fixes.remedy_kinds import RemedyKind
 from kschedx.safety.options.drain_advice import manual_fixes, with_advice_on_budget
 from kschedx.safety.options.drain_remedies import (
+    PREFERRED_REMEDIES,
     REMEDIES,
     DrainTrial,
     Remedies,
@@ -31,7 +32,11 @@ def for_stuck_drain(goal: Goal) -> Iterator[Option]:
     if blockers is None or not _is_stuck(blockers.stuck):
         return
     stuck, blocking = blockers.stuck, tuple(blockers.pods.values())
-    yield from _Chains(goal, stuck, blocking, REMEDIES).options()
+    chains = _Chains(goal, stuck, blocking, REMEDIES)
+    if goal.wanted == 1 and (best := chains.unbeatable()):
+        yield from best
+        return
+    yield from chains.options()
     plan = stuck.maintenance
     drained = plan.nodes if plan.replacement is None else (stuck.stopped_at,)
     has_other_node = not plan.cluster.nodes.keys() <= set(drained)
@@ -82,6 +87,18 @@ class _Chains(Record):
             every = frozenset(map(edit_identity, fix.edits))
             for edit in sorted(every, key=repr) if 1 < len(every) <= _MAX_DEPTH else ():
                 yield from self._completed(replace(empty, only=every - {edit}))
+
+    def unbeatable(self) -> list[Option]:
+        """Return the options that come before any which the other remedies could give."""
+        goal, options = self.goal, replace(self, remedies=PREFERRED_REMEDIES).options()
+
+        def is_flawless(option: Option) -> bool:
+            fix = goal.tested(option)
+            is_harmless = fix.complete and not (fix.harm or any(fix.losses))
+            return is_harmless and goal.simulate(option).holds_in_all_orders
+
+        preferred = (each for each in options if goal.kind_of(each) < RemedyKind.STEP_ASIDE)
+        return list(filter(is_flawless, preferred))
 
     def _completed(self, trial: DrainTrial) -> Iterator[Option]:
         """Add edits until no pod blocks the drain."""

@@ -30,6 +30,7 @@ from kschedx.fixes.edits.resources import LowerAmount, LowerRequest
 from kschedx.fixes.edits.workloads import RaiseQuota
 from kschedx.fixes.fix import Fix
 from kschedx.fixes.harm import harm
+from kschedx.fixes.order import MAX_SHOWN
 from kschedx.fixes.remedy_kinds import RemedyKind
 from kschedx.fixes.search import Trial
 from kschedx.risks.risk import Risk, RiskCode
@@ -98,6 +99,8 @@ class Goal(Record, dict=True):
     """The other orders of events that the assessment has tried."""
     wants_all: bool = True
     """Whether options are wanted that a card does not show."""
+    wanted: int = MAX_SHOWN
+    """The number of options that are shown, and so must hold in all orders of events."""
     working: list[Fix] = field(default_factory=list)
     """The options so far."""
     failed: dict[tuple[str, ...], FailedEdits] = field(default_factory=dict)
@@ -172,13 +175,6 @@ class Goal(Record, dict=True):
                 tried = tried if other.reaches_goal else other
             self.tried[key] = tried
         return self.tried[key]
-
-    def holds_in_all_orders(self, tried: Tried) -> bool:
-        """Return whether an option reaches the goal in the other orders, while work is left."""
-        is_enough = extra_work_limit()
-        orders = takewhile(lambda _: not is_enough(), self.orders)
-        runs = (tried.part.scenario.simulate(order.repeat()) for order in orders)
-        return all(replace(tried, part=run).reaches_goal for run in runs)
 
     def _edited(self, edits: Edits, owner: Owner) -> tuple[Scenario, Simulated | None]:
         """Return the change with the edits, and the rollout that they start before it."""
@@ -371,6 +367,14 @@ class Tried(Record, dict=True):
         return not any(
             e.workload == risk.workload and e.code in (risk.code, *worse) for e in self.risks
         )
+
+    @cached_property
+    def holds_in_all_orders(self) -> bool:
+        """Whether the option reaches the goal in the other orders, while work is left."""
+        is_enough = extra_work_limit()
+        orders = takewhile(lambda _: not is_enough(), self.goal.orders)
+        runs = (self.part.scenario.simulate(order.repeat()) for order in orders)
+        return all(replace(self, part=run).reaches_goal for run in runs)
 
     @cached_property
     def drain_run(self) -> DrainRun:

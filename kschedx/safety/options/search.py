@@ -17,7 +17,7 @@ from kschedx.fixes.edits.drains import AddDrainOptions
 from kschedx.fixes.edits.edit import Edits, are_supported
 from kschedx.fixes.fix import Fix, Fixes, steps
 from kschedx.fixes.harm import is_deep_cut
-from kschedx.fixes.order import MAX_SHOWN, choose, sort_key, would_be_shown
+from kschedx.fixes.order import choose, sort_key, would_be_shown
 from kschedx.fixes.request_limits import limit_rows
 from kschedx.fixes.search import FixProblem, SearchLimits, search
 from kschedx.risks.origin import NEXT_ROLLOUT
@@ -144,7 +144,9 @@ def first_option(assessed: Assessed, risk: Risk) -> Fix | None:
     """Return the best option for one risk of a change; None if there is none."""
     with Allowance(SearchKind.FIXES):
         for goal in goals_of(assessed, wants_all=False):
-            if goal.risk.key == risk.key and (found := options_for(goal, assessed).items):
+            if goal.risk.key != risk.key:
+                continue
+            if found := options_for(replace(goal, wanted=1), assessed).items:
                 return found[0]
     return next(advice_for_failure(risk, assessed.worst.world), None)
 
@@ -235,9 +237,9 @@ def options_for(goal: Goal, assessed: Assessed | None = None) -> Options:
 def _kept_in_all_orders(fixes: list[Fix], goal: Goal, tried: Mapping[Edits, Tried]) -> list[Fix]:
     """Leave out the options for a card whose promise another order of events breaks."""
     kept: set[Edits] = set()
-    while shown := [fix for fix in choose(fixes)[:MAX_SHOWN] if fix.edits not in kept]:
+    while shown := [fix for fix in choose(fixes)[: goal.wanted] if fix.edits not in kept]:
         for fix in shown:
-            if not fix.complete or goal.holds_in_all_orders(tried[fix.edits]):
+            if not fix.complete or tried[fix.edits].holds_in_all_orders:
                 kept.add(fix.edits)
             else:
                 fixes = [other for other in fixes if other.edits != fix.edits]

@@ -189,11 +189,12 @@ class SettleNewPods(Step):
 
     def perform(self, simulation: Simulation) -> None:
         simulation.run()
-        pods = simulation.world.store.pods
-        new = (
-            k for k, p in pods.objects().items() if p.metadata.uid.startswith(SIMULATED_UID_PREFIX)
+        world = simulation.world
+        pods = (
+            world.store.pods.values() if world.initial.last_serial else world.store.pods.created()
         )
-        mark_unknown_scale_ups(simulation.world, map(pods.__getitem__, new))
+        new = (live for live in pods if live.uid.startswith(SIMULATED_UID_PREFIX))
+        mark_unknown_scale_ups(world, new)
 
 
 class DrainEnd(Record):

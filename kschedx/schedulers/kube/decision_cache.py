@@ -10,16 +10,16 @@ from collections import defaultdict
 from collections.abc import Hashable, Mapping, Sequence
 from typing import Final, Self
 
+from kschedx.api.node import Node
 from kschedx.api.policy import PodDisruptionBudget
 from kschedx.base.overlay import changed_keys
 from kschedx.base.record import Record, replace
 from kschedx.base.work import Units, charge
-from kschedx.cluster.affinity import AffinityTerms
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.pod_view import PodView, spec_text
 from kschedx.cluster.views import ClusterView
-from kschedx.engine.attempt import top_scorers
+from kschedx.engine.attempt import Preemption, top_scorers
 from kschedx.engine.decision import Decision, decision_of
 from kschedx.engine.plugin import CycleError, Reads
 from kschedx.engine.scheduler import Decisions, Scheduler
@@ -46,7 +46,8 @@ class _State(Record):
     nodes: _Nodes
     snapshot: Snapshot
     nominated: Nominated
-    anti_affinities: frozenset[AffinityTerms]
+    rules: object
+    """A token that stays the same while only nodes, their pods and budgets change."""
 
 
 class _OwnNode(Record):
@@ -99,6 +100,8 @@ class _Shape:
         """The pods' namespace and spec as text, used in the cache key for their filter results."""
         self.siblings = ""
         """For a nominated pod, the key that it would share with its replicas otherwise."""
+        self.leading: Rejections | None = None
+        """The results of their leading node filters, if their other filters read beyond a node."""
         self.waits_on: _OwnNode | None = None
         """Set while the pod waits for its victims to stop on the only node that it can use."""
 
@@ -121,7 +124,7 @@ class DecisionCache(Decisions):
         """The filters of nominated pods for the present nodes and snapshot, by `siblings`."""
         self._differences = _Differences()
         self._cluster: ClusterView | None = None
-        self._state = _State({}, Snapshot(), {}, frozenset())
+        self._state = _State({}, Snapshot(), {}, object())
 
     def without_ties(self) -> Self:
         other = super().without_ties()  # it shares the results of filters and dry runs
@@ -142,12 +145,8 @@ class DecisionCache(Decisions):
         old, new = shape.state, self._state
         if old is new:
             return shape.decision
-        if (
-            old is None
-            or old.snapshot is not new.snapshot
-            or old.anti_affinities is not new.anti_affinities
-        ):
-            shape.topology_keys = self._topology_keys(pod, cluster)
+        if old is None or old.rules is not new.rules:
+            shape.topology_keys, shape.leading = self._topology_keys(pod, cluster), None
         if old is None or not self._is_current(old):
             shape.decision = self._decide(pod, cluster, shape)
         shape.state = new
@@ -164,10 +163,9 @@ class DecisionCache(Decisions):
         nodes = cluster.nodes
         if nodes is not self._state.nodes or cluster.snapshot is not self._state.snapshot:
             self._prepared.clear()
-        self._cluster = cluster
-        self._state = _State(
-            nodes, cluster.snapshot, cluster.nominated, cluster.required_anti_affinities
-        )
+        last, self._cluster = self._cluster, cluster
+        rules = self._state.rules if last and _have_same_rules(last, cluster) else object()
+        self._state = _State(nodes, cluster.snapshot, cluster.nominated, rules)
 
     def _topology_keys(self, pod: PodView, cluster: ClusterView) -> frozenset[str] | None:
         if is_one_per_node(pod.pod) and not pod.is_nominated:
@@ -270,6 +268,10 @@ class DecisionCache(Decisions):
         if is_one_per_node(pod.pod) or self.scheduler.hold_verdict(pod, cluster) is not None:
             return None
         try:
+            if (known := shape.leading) is not None:
+                known.update(pod, cluster, self._differences.between(known.nodes, cluster.nodes))
+                if not (known.fits or _may_evict(pod, cluster, known)):
+                    return known  # no node gets as far as the other filters
             filters = self._filters(pod, cluster, shape)
             if not _looks_at_each_node(filters) or filters.devices is not None:
                 return None
@@ -281,6 +283,7 @@ class DecisionCache(Decisions):
                     self._leading.clear()
                 known = self._leading[key] = Rejections(leading, cluster, None)
             known.update(pod, cluster, self._differences.between(known.nodes, nodes))
+            shape.leading = known
             return known.completed_by(filters, cluster)
         except CycleError:
             return None
@@ -298,6 +301,9 @@ class DecisionCache(Decisions):
         return self._prepared[shape.siblings].reuse_for(pod, cluster)
 
     def _preempt(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision:
+        if not _may_evict(pod, cluster, rejections):
+            filters = rejections.filters.reuse_for(pod, cluster)
+            return _refusal(rejections, preempt(filters, cluster, {}))
         dry_runs = rejections.dry_runs
         if dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget)):
             rejections.with_preemption = {}
@@ -312,11 +318,7 @@ class DecisionCache(Decisions):
         outdated = (node for node in nodes if not dry_runs.has(node, rejections.filters.nominated))
         filters = rejections.filters_for(pod, cluster, outdated).reuse_for(pod, cluster)
         result = preempt(filters, cluster, outcomes, dry_runs.make, with_ties=self.with_ties)
-        decision = replace(
-            rejections.unschedulable_decision(),
-            preemption=result,
-            unknown_reason=result.error or result.unknown_reason,
-        )
+        decision = _refusal(rejections, result)
         rejections.with_preemption = {} if pod.is_nominated else {self.with_ties: decision}
         return decision
 
@@ -362,6 +364,28 @@ def _selecting(pod: PodView, cluster: ClusterView) -> Hashable:
 def _needs_dry_runs(pod: PodView, cluster: ClusterView) -> bool:
     # A nominated pod loses its node if preemption finds nobody to evict.
     return pod.is_nominated or any(each < pod.priority for each in cluster.by_lowest_priority)
+
+
+def _may_evict(pod: PodView, cluster: ClusterView, rejections: Rejections) -> bool:
+    """Return False if no node on which preemption could help has a pod of lower priority."""
+    groups, potential = cluster.by_lowest_priority, rejections.outcomes.keys()
+    return pod.is_nominated or any(
+        priority < pod.priority and not potential.isdisjoint(groups[priority])
+        for priority in groups
+    )
+
+
+def _refusal(rejections: Rejections, preemption: Preemption) -> Decision:
+    unknown = preemption.error or preemption.unknown_reason
+    decision = rejections.unschedulable_decision()
+    return replace(decision, preemption=preemption, unknown_reason=unknown)
+
+
+def _have_same_rules(old: ClusterView, new: ClusterView) -> bool:
+    """Return whether PreFilter plugins find the same in both, apart from nodes and their pods."""
+    return old.required_anti_affinities is new.required_anti_affinities and (
+        old.snapshot.differs_only_in((Node, PodDisruptionBudget), new.snapshot)
+    )
 
 
 def _is_unique(cluster: ClusterView, label: str) -> bool:

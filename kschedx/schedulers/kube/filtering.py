@@ -142,17 +142,23 @@ class Filters(PluginRules):
         states = tuple([(plugin.name, plugin.state_key(state)) for plugin, state in pairs])
         return self.pod.pod.spec.scheduler_name, self.pod.priority, states
 
+    def ignoring_pods(self) -> list[tuple[FilterPlugin, Any]]:
+        """Return the first filters with their states: those that read only taints and labels."""
+        pairs = zip(self.plugins, self.states, strict=True)
+        return list(takewhile(lambda pair: pair[0].deciding_labels(pair[1]) is not None, pairs))
+
+    def reading_one_node(self) -> list[tuple[FilterPlugin, Any]]:
+        """Return the first filters with their states: those that read only the pod and the node."""
+        pairs = zip(self.plugins, self.states, strict=True)
+        return list(takewhile(lambda pair: isinstance(pair[0], NodeFilter), pairs))
+
     def split_nodes(self, cluster: ClusterView) -> tuple[set[str], list[ClosedNodes]]:
         """Return the nodes that the first filters leave, and those they reject whatever runs there.
 
-        These filters read only taints, cordons and labels, so one node answers for all its like.
+        One node answers for all that have its taints, cordon and labels.
         """
-        first, labels = [], set[str]()
-        for plugin, state in zip(self.plugins, self.states, strict=True):
-            if (more := plugin.deciding_labels(state)) is None:
-                break
-            first.append((plugin, state))
-            labels |= more
+        first = self.ignoring_pods()
+        labels = {key for plugin, state in first for key in plugin.deciding_labels(state) or ()}
         left, closed = set[str](), list[ClosedNodes]()
         for node, names in cluster.alike(labels):
             charge(Units.NODE_OR_POD_PASSED)
@@ -175,9 +181,8 @@ class Filters(PluginRules):
 
     def leading_node_filters(self) -> Filters:
         """Return only the first filters, up to one that reads more than the pod and the node."""
-        pairs = zip(self.plugins, self.states, strict=True)
         leading = copy.copy(self)
-        leading._use(takewhile(lambda pair: isinstance(pair[0], NodeFilter), pairs), adjusting=())
+        leading._use(self.reading_one_node(), adjusting=())
         return leading
 
     def _nominated_pods(self, cluster: ClusterView) -> PodsByNode:

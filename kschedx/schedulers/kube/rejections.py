@@ -72,6 +72,8 @@ class Rejections:
         self._refusal: Decision | None = None
         self.with_preemption: Mapping[bool, Decision] = {}
         """The decision for a pod that fits no node and is not nominated, by `with_ties`."""
+        self._ignoring_pods = {plugin.name for plugin, _ in filters.ignoring_pods()}
+        self._reading_one_node = {plugin.name for plugin, _ in filters.reading_one_node()}
         left, closed = filters.split_nodes(cluster)
         for node, names in closed:
             self._record(names, _rejection_in(filters.trace(node, every=False)))
@@ -92,25 +94,43 @@ class Rejections:
             names = [name for name in {**before, **now} if before.get(name) != now.get(name)]
             differing = dict.fromkeys([*differing, *names])
         charge(Units.NODE_OR_POD_PASSED * len(differing))
-        self.nodes = nodes = cluster.nodes
-        changed = list(filter(None, map(nodes.get, differing)))
+        old, self.nodes = self.nodes, cluster.nodes
+        changed = []
         for name in differing:
-            if name not in nodes:
+            if (node := self.nodes.get(name)) is None:
                 self._forget(name)
-        if len(self._by_view) > MAX_CACHED_VIEWS + len(nodes):
-            self._by_view.clear()
-        nominated, known = self.filters.nominated, self._by_view
-        keys = {n: (n, *nominated[n.name]) if n.name in nominated else n for n in changed}
-        filters = self.filters_for(pod, cluster, (n for n in changed if keys[n] not in known))
-        for node, key in keys.items():
-            rejection = known.get(key)
-            if rejection is None:
-                rejection = known[key] = _rejection_in(filters.trace(node, every=False))
+            elif not (self._is_closed(name) and old[name].node is node.node):
+                changed.append(node)
+        for node, rejection in self._filter(pod, cluster, changed) if changed else ():
             if self._by_node.get(node.name) != rejection:
                 self._forget(node.name)
                 self._record((node.name,), rejection)
             elif rejection[2] is FilterResult.UNSCHEDULABLE:
                 self.with_preemption = {}
+
+    def _is_closed(self, name: str) -> bool:
+        """Return whether a node rejects the pod whatever runs there."""
+        return self._by_node.get(name, _FITS)[0] in self._ignoring_pods
+
+    def _filter(
+        self, pod: PodView, cluster: ClusterView, nodes: Sequence[NodeView]
+    ) -> list[tuple[NodeView, _Rejection]]:
+        nominated, known = self.filters.nominated, self._by_view
+        if len(known) > MAX_CACHED_VIEWS + len(self.nodes):
+            known.clear()
+        keys = {n: (n, *nominated[n.name]) if n.name in nominated else n for n in nodes}
+        new = [node for node in nodes if keys[node] not in known]
+        found = {node: _rejection_in(self.filters.trace(node, every=False)) for node in new}
+        if self._prepare is not None:  # only the first filters have had a current state
+            new = [
+                node
+                for node, (plugin, _, outcome) in found.items()
+                if plugin not in self._reading_one_node or outcome <= FilterResult.NOT_CHECKED
+            ]
+            filters = self.filters_for(pod, cluster, new)
+            found |= {node: _rejection_in(filters.trace(node, every=False)) for node in new}
+        known.update({keys[node]: rejection for node, rejection in found.items()})
+        return [(node, known[key]) for node, key in keys.items()]
 
     def completed_by(self, filters: Filters, cluster: ClusterView) -> Rejections:
         """Return the results of `filters`, which begin with those that are cached here.

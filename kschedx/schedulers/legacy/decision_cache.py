@@ -32,6 +32,8 @@ from kschedx.schedulers.legacy.wording import error_in
 Prepare = Callable[[PodView, ClusterView], PredicateRules]
 _MAX_CACHED_RESULTS: Final = 500_000
 """The limit for the results of predicates, of which each kind of pod has one per node."""
+_MAX_STATES: Final = 3
+"""Each order of events begins with the same state of the predicates, and then leaves it."""
 
 
 class LegacyDecisions(Decisions):
@@ -40,7 +42,8 @@ class LegacyDecisions(Decisions):
     def __init__(self, scheduler: Scheduler, prepare: Prepare) -> None:
         super().__init__(scheduler)
         self._prepare = prepare
-        self._results: dict[tuple[str, str], _NodeResults] = {}
+        self._results: dict[tuple[str, str], list[_NodeResults]] = {}
+        """For each kind of pod, the results with its last few states, the latest first."""
 
     def session(self, pods: Sequence[PodView], cluster: ClusterView) -> Mapping[str, Decision]:
         return {pod.key: self.decide(pod, cluster) for pod in pods}
@@ -58,12 +61,12 @@ class LegacyDecisions(Decisions):
         is_plain = not (predicates.not_checked or predicates.policy.always_check_all_predicates)
         if predicates.rejection or not is_plain:
             return None
-        if len(self._results) * len(cluster.nodes) > _MAX_CACHED_RESULTS:
+        if sum(map(len, self._results.values())) * len(cluster.nodes) > _MAX_CACHED_RESULTS:
             self._results.clear()
-        key = pod.namespace, spec_text(pod.pod.spec)
-        results = self._results.get(key)
-        if results is None or not results.hold_for(predicates):
-            results = self._results[key] = _NodeResults(predicates)
+        recent = self._results.setdefault((pod.namespace, spec_text(pod.pod.spec)), [])
+        results = next((each for each in recent if each.hold_for(predicates)), None)
+        results = results or _NodeResults(predicates)
+        recent[:] = [results, *(each for each in recent if each is not results)][:_MAX_STATES]
         results.update(predicates, cluster)
         return results
 
@@ -112,8 +115,7 @@ class _NodeResults:
     def refusal(self, cluster: ClusterView) -> Decision:
         """Return the decision for a pod that every node rejects."""
         charge(Units.NODE_FILTERED * len(cluster.nodes))
-        if changed_keys(self._budgets, budgets := cluster.snapshot.all(PodDisruptionBudget)):
-            self._budgets, self._dry_runs = budgets, {}
+        self._follow_budgets(cluster.snapshot.all(PodDisruptionBudget))
         potential = tuple(filter(self._potential.__contains__, cluster.nodes))
         preemption = preempt(self._predicates, cluster, potential, self._dry_run)
         totals, causes = Counter(self._rejections.values()), Counter[str]()
@@ -122,6 +124,15 @@ class _NodeResults:
         plugins = frozenset(plugin for plugin, _ in totals)
         count, unknown = len(cluster.nodes), preemption.unknown_reason
         return Decision((), plugins, sort_by_count(causes), count, preemption, unknown)
+
+    def _follow_budgets(self, budgets: Mapping[str, PodDisruptionBudget]) -> None:
+        """Forget the dry runs if a budget has changed that they count: one that allows nothing."""
+        before, self._budgets = self._budgets, budgets
+        versions = (
+            each.get(key) for key in changed_keys(before, budgets) for each in (before, budgets)
+        )
+        if any(budget and budget.status.disruptions_allowed <= 0 for budget in versions):
+            self._dry_runs = {}
 
     def _dry_run(
         self, predicates: PredicateRules, node: NodeView, budgets: ExhaustedBudgets

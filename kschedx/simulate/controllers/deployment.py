@@ -199,7 +199,9 @@ def _new_size(sets: _ReplicaSets, size: int) -> int:
 
 def _shrink_old(sets: _ReplicaSets, new: ReplicaSet) -> None:
     """Scale down the old ReplicaSets, unavailable pods first. Upstream: reconcileOldReplicaSets."""
-    old = sets.old()
+    old = [each for each in sets.all() if each.name != new.name]
+    if not any(each.replicas for each in old):
+        return
     new_available = sets.available(new)
     removable = _total(sets.all()) - sets.min_available - (new.replicas - new_available)
     if removable <= 0:

@@ -58,7 +58,8 @@ class DisruptionController:
         for live in touched:
             for key in index.of(live.pod):
                 due[key] = None
-                pods = self._pods.setdefault(key, set(world.initial.covered_keys(key)))
+                if (pods := self._pods.get(key)) is None:
+                    pods = self._pods[key] = set(world.initial.covered_keys(key))
                 if live.key in world.store.pods:
                     pods.add(live.key)
                 else:

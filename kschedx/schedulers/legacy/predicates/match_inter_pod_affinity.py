@@ -151,8 +151,8 @@ class MatchInterPodAffinity(FilterPlugin):
     def prepare(self, pod: PodView, cluster: ClusterView) -> Prepared:
         known: dict[AffinityTerms, tuple[AffinityTerm, ...]] = {}
         repelling: list[Match[str]] = []
-        for node in cluster.required_anti_affinity_nodes:
-            for other in node.pods_with_required_anti_affinity:
+        for node, others in cluster.pods_that_may_repel(pod):
+            for other in others:
                 terms = known.get(other.affinity)
                 if terms is None:  # most pods share theirs with many others
                     terms = known[other.affinity] = _excluding(other, pod)

@@ -17,6 +17,7 @@ from kschedx.api.plugin_args import PodTopologySpreadArgs, read_args, unusable_a
 from kschedx.api.pod import Toleration, TopologySpreadConstraint
 from kschedx.api.release import Release
 from kschedx.api.selectors import NOTHING, SelectorError
+from kschedx.base.caching import LazyDict
 from kschedx.base.record import Record, cached_property, replace
 from kschedx.cluster.node_view import NodeView
 from kschedx.cluster.placement import HOSTNAME, RequiredNodeAffinity
@@ -194,20 +195,32 @@ def _count_pods(
     """
     constraints, tolerations, required = rules
     for_any_pods = tuple(replace(each, selector=NOTHING) for each in constraints)
-    domains = cluster.cached_for_nodes(_domains, (for_any_pods, tolerations, required))
+    domains, places = cluster.cached_for_nodes(_topology, (for_any_pods, tolerations, required))
     counts = [dict.fromkeys(each, 0) for each in domains]
-    matching = [each.count_matching(namespace, cluster) for each in constraints]
-    for name in set[str]().union(*matching):
-        node = cluster.nodes[name]
-        if has_all_keys(node, constraints):
-            here = {
-                each.slot: (node.labels[each.topology_key], by_node.get(name, 0))
-                for each, by_node in zip(constraints, matching, strict=True)
-                if each.counts(node, tolerations, required)
-            }
-            for slot, (domain, count) in here.items():
-                counts[slot][domain] += count
+    for index, constraint in enumerate(constraints):
+        by_domain = counts[constraint.slot]
+        for name, count in constraint.count_matching(namespace, cluster).items():
+            if (domain := places[name].get(index)) is not None:
+                by_domain[domain] += count
     return tuple(map(DomainCounts, counts))
+
+
+def _topology(
+    cluster: ClusterView, rules: _SpreadRules
+) -> tuple[list[list[str]], Mapping[str, Mapping[int, str]]]:
+    """Return the `_domains`, and for each node those that its pods count in, by constraint."""
+    (constraints, tolerations, required), nodes = rules, cluster.nodes
+
+    def places_of(name: str) -> Mapping[int, str]:
+        node = nodes[name]
+        counting = {  # of the constraints with one slot, the last decides
+            each.slot: index
+            for index, each in enumerate(constraints if has_all_keys(node, constraints) else ())
+            if each.counts(node, tolerations, required)
+        }
+        return {index: node.labels[constraints[index].topology_key] for index in counting.values()}
+
+    return _domains(cluster, rules), LazyDict(places_of)
 
 
 def _domains(cluster: ClusterView, rules: _SpreadRules) -> list[list[str]]:
