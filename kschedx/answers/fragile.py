@@ -65,7 +65,7 @@ def about_drains(
         text = f"the drain of one node can {harm}"
     else:
         text = counted_verdicts((each.assessment.verdict for each in results), "drain")
-    if flags and (blocked or harm):
+    if flags and _blocks_or_harms(workloads):
         return f"{text}. The command also needs {join_all(flags)}"
     if flags:
         them = agree(len(flags), "it", "them")
@@ -77,9 +77,13 @@ def leading_verdict(
     workloads: Sequence[FragileWorkload], results: Sequence[SimulatedCase]
 ) -> Verdict | None:
     """Return the verdict once kubectl has its flags, if there is more to say than that."""
-    if _harm(workloads) or any(each.fragility is Fragility.BLOCKS for each in workloads):
+    if _blocks_or_harms(workloads):
         return Assessment.across([each.assessment for each in results]).verdict
     return None
+
+
+def _blocks_or_harms(workloads: Sequence[FragileWorkload]) -> bool:
+    return bool(_harm(workloads)) or any(each.fragility is Fragility.BLOCKS for each in workloads)
 
 
 def _harm(workloads: Sequence[FragileWorkload]) -> str:

@@ -25,7 +25,6 @@ from kschedx.risks.risk import RiskCode
 from kschedx.simulate.control_plane import ControlPlane
 from kschedx.simulate.effect import worst_first
 from kschedx.simulate.live_pod import LivePod
-from kschedx.simulate.node_lifecycle import is_unready
 from kschedx.simulate.placing import ample_node
 from kschedx.simulate.stopped_actors import runs_etcd
 from kschedx.snapshot.snapshot import Snapshot
@@ -48,7 +47,7 @@ class KnownCases:
         """The most pods that look for a node at the same time."""
         self._is_calm = not (
             self._cluster.cordoned
-            or any(is_unready(node.node) for node in nodes)
+            or any(node.node.is_unready for node in nodes)
             or any(plane.scheduler.reads_beyond_node(pod, self._cluster) for pod in waiting)
         )
 
@@ -99,7 +98,7 @@ class KnownCases:
 
     def _parts_of(self, names: tuple[str, ...], domain: str) -> Parts:
         node = self._cluster.nodes[names[0]]
-        if domain or is_control_plane(node.node) or runs_etcd(node.node) or is_unready(node.node):
+        if domain or is_control_plane(node.node) or runs_etcd(node.node) or node.node.is_unready:
             return {}
         pods = self._store.pods.on_nodes(names)
         counts = Counter(map(self._store.workload_of, pods))

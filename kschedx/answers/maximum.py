@@ -374,7 +374,11 @@ class _Search(Record, dict=True):
         elif failing is None:
             yield Row(Label.UNSURE, "more was not simulated")
         else:
-            yield from (row for row in failing.rows if row.label in _LIMITING)
+            for row in (row for row in failing.rows if row.label in _LIMITING):
+                text = f"with {self._with_unit(self._text(steps + 1))}, {row.text}"
+                yield row if row.label is Label.UNSURE else replace(row, text=text)
+        for risk in self._report(steps).assessment.risks[:1] if steps else ():
+            yield Row(Label.HARM, f"with {self._amount(most)}, {risk.clause}")
         if not self._is_scaling:
             limit_now = self._container.resources.limits.get(resource)
             if limit_now is not None and amount(resource, limit_now) < steps * smallest_amount(

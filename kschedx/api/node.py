@@ -85,6 +85,10 @@ class NodeCondition(Condition, frozen=True):
             force_setattr(self, "message", known)
 
 
+JUST_FAILED: Final = NodeCondition("Ready", "Unknown")
+"""The condition of a node that fails in a simulation. No autoscaler's status knows of that yet."""
+
+
 class NodeSystemInfo(Struct, frozen=True):
     kubelet_version: str = ""
 
@@ -114,6 +118,11 @@ class Node(Object, frozen=True, kw_only=True):
             (condition.status for condition in self.status.conditions if condition.type == "Ready"),
             "",
         )
+
+    @property
+    def is_unready(self) -> bool:
+        """Whether the node reports that it is not Ready, or has stopped reporting."""
+        return self.readiness in ("False", "Unknown")
 
     def with_cordon(self, *, unschedulable: bool) -> Self:
         """Return a cordoned or uncordoned copy of the node, with or without the taint for that."""

@@ -20,7 +20,7 @@ from kschedx.deploy.undone import undoing
 from kschedx.deploy.waits import why_in_vain
 from kschedx.risks.risk import Doubt, DoubtCode, Risk, RiskCode, would
 from kschedx.rows.row import Label, Row
-from kschedx.scenarios.missing_pods import why_missing, why_undecided
+from kschedx.scenarios.missing_pods import failure_of, why_missing, why_undecided
 from kschedx.scenarios.summary import Summary
 from kschedx.simulate.controllers.job import seconds_left
 from kschedx.simulate.effect import BARE_POD
@@ -137,11 +137,12 @@ def _interruption(run: SimulatedScript, position: int) -> Iterator[Risk]:
 
 
 def _unfinished(run: SimulatedScript) -> Iterator[Risk]:
-    """Yield the Jobs and single pods that do not start. They have no rollout."""
+    """Yield the Jobs and single pods that do not start, or fail. They have no rollout."""
     for owner in run.unfinished:
         if owner not in run.rollouts and not why_undecided(run.world, owner):
             why = why_missing(run.world, owner)
-            clause = f"{owner} would not {'start' if owner.kind == BARE_POD else 'get its pods'}"
+            what = "not start" if owner.kind == BARE_POD else "not get its pods"
+            clause = f"{owner} would {'fail' if failure_of(run.world, owner) else what}"
             yield Risk(RiskCode.STUCK, ObjectName(*owner), clause, why.reason, rows=why.rows)
 
 

@@ -59,7 +59,8 @@ def unreachable_volume(world: World, owner: Owner) -> str:
             terms = affinity_of(volume)
             if terms and not any(reaches(terms, labels) for labels in alive):
                 node = world.cluster.nodes.get(live.node)
-                zone = node.labels.get(ZONE) if node and HOSTNAME not in repr(terms) else None
+                is_local = any(rule.key == HOSTNAME for term in terms for rule in term.labels)
+                zone = node.labels.get(ZONE) if node and not is_local else None
                 place = f"a disk in zone {zone}" if zone else "a disk"
                 return f"claim {claim} has {place} that no working node can reach"
     return ""

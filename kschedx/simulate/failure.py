@@ -10,7 +10,14 @@ from collections.abc import Sequence
 from functools import partial
 from typing import Final
 
-from kschedx.api.node import NO_EXECUTE, NO_SCHEDULE, TAINT_PREFIX, Node, NodeCondition, Taint
+from kschedx.api.node import (
+    JUST_FAILED,
+    NO_EXECUTE,
+    NO_SCHEDULE,
+    TAINT_PREFIX,
+    Node,
+    Taint,
+)
 from kschedx.base.record import replace
 from kschedx.cluster.ownership import is_one_per_node
 from kschedx.cluster.placement import ZONE
@@ -61,7 +68,7 @@ class FailNodes(Step):
 
     def _unreachable(self, node: Node) -> Node:
         others = (each for each in node.status.conditions if each.type != "Ready")
-        status = replace(node.status, conditions=(*others, NodeCondition("Ready", "Unknown")))
+        status = replace(node.status, conditions=(*others, JUST_FAILED))
         added = (_REPELS, _EVICTS, OUT_OF_SERVICE) if self.out_of_service else (_REPELS,)
         return _with_taints(replace(node, status=status), *added)
 

@@ -67,14 +67,9 @@ def zones_of(nodes: Iterable[Node], failed: Sequence[str]) -> list[Zone]:
     for (_, name), members in sorted(groups.items()):
         names = {node.name for node in members}
         counted = [node for node in members if _EXCLUDED not in node.labels]
-        unready = sum(map(is_unready, counted))
+        unready = sum(node.is_unready for node in counted)
         zones.append(Zone(name, len(counted), unready, [each for each in failed if each in names]))
     return zones
-
-
-def is_unready(node: Node) -> bool:
-    """Return whether a node reports that it is not Ready, or has stopped reporting."""
-    return node.readiness in ("False", "Unknown")
 
 
 def taint_times(failed: Sequence[str], interval: int) -> Iterator[tuple[int, Sequence[str]]]:

@@ -19,7 +19,6 @@ from kschedx.ecosystem.node_groups import CLUSTER_AUTOSCALER, has_too_many_unrea
 from kschedx.ecosystem.taints import ETCD_ROLE
 from kschedx.engine.causes.simulation import Stopped
 from kschedx.simulate.actors import Failure
-from kschedx.simulate.node_lifecycle import is_unready
 from kschedx.simulate.world import World
 
 
@@ -77,7 +76,7 @@ def _why_stopped(world: World, need: Need) -> str:
         return Stopped.NO_OWN_POD.of()
     if need.name == CLUSTER_AUTOSCALER and world.failed_nodes:
         nodes = world.snapshot.all(Node).values()
-        unready = sum(map(is_unready, nodes))
+        unready = sum(node.is_unready for node in nodes)
         if has_too_many_unready(unready, len(nodes)):
             return Stopped.UNHEALTHY_CLUSTER.of(unready, len(nodes))
     return ""

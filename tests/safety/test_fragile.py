@@ -4,7 +4,9 @@ import json
 
 import pytest
 
+from benchmarks.clusters import platform
 from tests.autoscalers.cloud_clusters import ZONE
+from tests.questions import ask_about
 from tests.safety.failing_clusters import ClusterFile, control_plane_in, in_zones, node_groups
 from tests.screens import flat
 from tests.simulate.clusters import budget, daemon_set, deployment, node, pod, stateful_set
@@ -165,3 +167,16 @@ def test_nodes_that_run_only_etcd_count_for_its_majority(tmp_path, failed, verdi
     cluster = ClusterFile(tmp_path, *in_zones(a=2), *control_plane_in("ab"), *members)
 
     assert cluster.report(f"simulate-failure {failed}")["assessment"]["verdict"] == verdict
+
+
+@pytest.mark.sampled
+@pytest.mark.parametrize("name", ["node-0048", "node-0057"])
+def test_option_of_a_blocker_is_the_first_of_the_full_search(tmp_path, name):
+    objects = list(platform.cluster(nodes=60))
+    question = "simulate-drain", name, "--ignore-daemonsets", "-o", "json"
+    listed = json.loads(ask_about(tmp_path, objects, *question, "--each").out)
+    alone = json.loads(ask_about(tmp_path, objects, *question).out)
+
+    blockers = [each for each in listed["workloads"] if each["fragility"] == "blocks"]
+    assert len(blockers) > 1
+    assert {each["option"]["message"] for each in blockers} == {alone["fixes"][0]["message"]}

@@ -10,6 +10,7 @@ from collections.abc import Hashable
 from typing import Final
 
 from kschedx.api.cluster_autoscaler import BackoffInfo, NodeGroupStatus
+from kschedx.api.node import JUST_FAILED
 from kschedx.api.optional import RESOURCE_SLICE
 from kschedx.autoscalers.reasons import Reason, Why
 from kschedx.autoscalers.scale_up import Obstacle, obstacle_in
@@ -218,16 +219,14 @@ def _with_total(group: NodeGroup, total: int | None, groups: list[NodeGroup]) ->
 
 
 def _has_just_failed(view: NodeView) -> tuple[bool]:
-    """A node that fails in a simulation has no time in its condition, and is in no status yet."""
-    ready = (each for each in view.node.status.conditions if each.type == "Ready")
-    return (any(each.status == "Unknown" and not each.last_transition_time for each in ready),)
+    return (any(each is JUST_FAILED for each in view.node.status.conditions),)
 
 
 def _after_failure(
     statuses: tuple[NodeGroupStatus, ...], nodes: list[NodeView]
 ) -> tuple[NodeGroupStatus, ...]:
     """Return a group's next status. If it has several parts, their nodes cannot be told apart."""
-    unready = sum(view.node.readiness in ("False", "Unknown") for view in nodes)
+    unready = sum(view.node.is_unready for view in nodes)
     if len(statuses) != 1 or not has_too_many_unready(unready, len(nodes)):
         return statuses
     return (replace(statuses[0], health=replace(statuses[0].health, status="Unhealthy")),)
