@@ -22,7 +22,7 @@ from benchmarks.servers import SERVERS
 VERSION = "1.35.4"
 JUDGES = Path(os.environ.get("KSCHEDX_ORACLE_DIR", "~/.cache/kschedx-oracle")).expanduser()
 CONTROL_PLANE = Path(os.environ.get("KSCHEDX_CONTROL_PLANE", JUDGES / VERSION)).absolute()
-PATIENCE_SECONDS = 600
+PATIENCE_SECONDS = 900
 TERMINAL = "terminal"
 """A command that ends in `> terminal` writes to one, and is stopped after its first line."""
 

@@ -206,11 +206,14 @@ def what_if_rows() -> Iterator[Row]:
     )
     small, large = (f"-f platform-{nodes}.json --complete" for nodes in PLATFORM_NODES)
     web = "simulate-upgrade deploy/web -n prod {}"
+    each_drain = "simulate-drain {} --each --ignore-daemonsets --delete-emptydir-data"
     for name, work, question, ratio in (
         ("try", "`try` of a rollout", f"try {{}} kubectl {commands['upgrade'][0]}", 13),
         ("max-replicas", "`max` for the replicas", f"{web} --replicas max", 13),
         ("max-cpu", "`max` for the cpu", f"{web} --requests main:cpu=max", 13),
         ("zone", "`simulate-failure` of one zone", f"simulate-failure {{}} {one_zone}", 15),
+        ("fragile", "`simulate-failure` for each node and zone", "simulate-failure {}", 20),
+        ("each-drain", "`simulate-drain --each`", each_drain, 20),
     ):
         command, beside = (f"kschedx {question.format(each)}" for each in (large, small))
         most = AtMost(ratio=ratio, megabytes=2000)
@@ -220,7 +223,7 @@ def what_if_rows() -> Iterator[Row]:
     yield Row(
         "what-if-each-drain",
         "`simulate-drain --each`: 150 nodes",
-        f"kschedx simulate-drain {cluster} --each --ignore-daemonsets --delete-emptydir-data",
+        f"kschedx {each_drain.format(cluster)}",
     )
 
 
@@ -235,10 +238,10 @@ OVERVIEW = {
     "How many replicas fit?": ("what-if-max-replicas", "large-max-replicas"),
     "How much cpu may each pod request?": ("what-if-max-cpu", "large-max-cpu"),
     "Would we survive the loss of this zone?": ("what-if-zone", "large-zone"),
-    "Which workloads are fragile?": ("what-if-fragile", ""),
-    "What blocks an upgrade of the nodes?": ("what-if-each-drain", ""),
+    "Which workloads are fragile?": ("what-if-fragile", "large-fragile"),
+    "What blocks an upgrade of the nodes?": ("what-if-each-drain", "large-each-drain"),
 }
-"""The everyday questions, each with its row for both of PLATFORM_NODES, if there is one."""
+"""The everyday questions, each with its row for both of PLATFORM_NODES."""
 
 ROWS = (
     Row("version", "`kschedx --version`", "kschedx --version"),

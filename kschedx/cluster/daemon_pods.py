@@ -8,7 +8,8 @@ Differences: none.
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Final
+from collections.abc import Set as AbstractSet
+from typing import Final, Self
 
 from kschedx.api.cluster_autoscaler import DAEMON_POD
 from kschedx.api.meta import Object, ObjectMeta, OwnerReference
@@ -18,7 +19,7 @@ from kschedx.api.release import Release
 from kschedx.api.selectors import NodeSelector, NodeSelectorRequirement, NodeSelectorTerm
 from kschedx.api.workloads.daemonset import DaemonSet
 from kschedx.api.workloads.workload import Workload
-from kschedx.base.record import replace
+from kschedx.base.record import Record, replace
 from kschedx.base.similar import meant_name
 from kschedx.cluster.mutations.new_pod import admit_pod
 from kschedx.cluster.names import object_name
@@ -50,25 +51,35 @@ def all_tolerations(item: Workload) -> tuple[Toleration, ...]:
     return (*spec.tolerations, *added_tolerations(host_network=spec.host_network))
 
 
-class DaemonNodes:
+class DaemonNodes(Record):
     """A test for which nodes should run a DaemonSet's pod.
 
     It checks the node name, node selector, node affinity and taints. It does not check resources,
     ports or volumes.
     """
 
-    def __init__(self, item: Workload) -> None:
+    name: str
+    required: RequiredNodeAffinity
+    tolerations: tuple[Toleration, ...]
+
+    @classmethod
+    def of(cls, item: Workload) -> Self:
         spec = item.template.spec
-        self._name = spec.node_name
-        self._required = RequiredNodeAffinity.of(Pod(spec=spec))
-        self._tolerations = all_tolerations(item)
+        return cls(spec.node_name, RequiredNodeAffinity.of(Pod(spec=spec)), all_tolerations(item))
 
     def include(self, node: NodeView) -> bool:
         """Return whether the node should run the pod. Upstream: NodeShouldRunDaemonPod."""
-        if self._name not in ("", node.name):
+        if self.name not in ("", node.name):
             return False
         taints = node.node.spec.taints
-        return self._required.matches(node) and not untolerated_taints(taints, self._tolerations)
+        return self.required.matches(node) and not untolerated_taints(taints, self.tolerations)
+
+    def names_in(self, cluster: ClusterView) -> AbstractSet[str]:
+        return cluster.grouped(_is_included, self).get(True, frozenset())
+
+
+def _is_included(wanted: DaemonNodes, node: NodeView) -> tuple[bool]:
+    return (wanted.include(node),)
 
 
 def why_excluded(item: Workload, node: NodeView) -> tuple[str, str] | None:
@@ -76,7 +87,7 @@ def why_excluded(item: Workload, node: NodeView) -> tuple[str, str] | None:
 
     The reason continues a sentence about the DaemonSet: "does not tolerate the taint x of n1".
     """
-    if DaemonNodes(item).include(node):
+    if DaemonNodes.of(item).include(node):
         return None
     name = object_name(item)
     for key, value in item.template.spec.node_selector.items():
@@ -101,7 +112,7 @@ def nearest_node(item: Workload, cluster: ClusterView) -> tuple[str, str] | None
     With it comes the first key of the nodeSelector that it does not match, or "".
     """
     nodes, wanted = cluster.nodes.values(), item.template.spec.node_selector.items()
-    if not nodes or any(map(DaemonNodes(item).include, nodes)):
+    if not nodes or any(map(DaemonNodes.of(item).include, nodes)):
         return None
 
     def mismatches(node: NodeView) -> list[str]:
@@ -158,7 +169,7 @@ def first_pods(node: Node, like: NodeView, cluster: ClusterView) -> Iterator[Pod
     view, sets = NodeView(node), cluster.snapshot.all(DaemonSet)
     admission = Admission(cluster.snapshot, Release())
     for key, item in sets.items():
-        if DaemonNodes(item).include(view):
+        if DaemonNodes.of(item).include(view):
             running = next((pod for pod in like.pods if _set_of(pod.pod) == key), None)
             # Without its owner, a simulated DaemonSet would create the pod a second time.
             by_set = OwnerReference(

@@ -124,7 +124,7 @@ class Anyway(Record):
         return cls(frozenset(pods))
 
     def has(self, live: LivePod) -> bool:
-        return _identity(live) in self.pods
+        return bool(self.pods) and _identity(live) in self.pods
 
     def leave_out(self, events: Sequence[SimulationEvent]) -> Sequence[SimulationEvent]:
         """Return the other events, for which the rollout or the drain is responsible."""

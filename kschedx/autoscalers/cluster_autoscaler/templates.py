@@ -79,7 +79,7 @@ class Template(Record, eq=False, dict=True):
             if item.template.spec.priority_class_name == _NODE_CRITICAL
             if Owner.of(item) not in owners
         )
-        if not any(DaemonNodes(item).include(NodeView(self._model)) for item in lacking):
+        if not any(DaemonNodes.of(item).include(NodeView(self._model)) for item in lacking):
             return tuple(running)
         critical = (
             self.cluster.view(pod)

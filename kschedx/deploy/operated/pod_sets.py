@@ -60,7 +60,7 @@ def tied_nodes(
         nodes = [
             node for node in nodes if place.name in (node.name, node.metadata.labels.get(HOSTNAME))
         ]
-    selects = DaemonNodes(_as_daemon_set(pods.template))
+    selects = DaemonNodes.of(_as_daemon_set(pods.template))
     names = dict.fromkeys(node.name for node in nodes if selects.include(NodeView(node)))
     members = [pod for pod in running if _node_of(pod) in names]
     if on_disks and members:

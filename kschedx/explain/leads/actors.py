@@ -162,7 +162,7 @@ def _with_state(actor: Actor, asker: Pod, cluster: ClusterView) -> Actor:
     )
     if program.workload and program.workload.one_per_node:
         views = filter(None, map(cluster.nodes.get, need.nodes))
-        for view in filter(DaemonNodes(program.workload).include, views):
+        for view in filter(DaemonNodes.of(program.workload).include, views):
             return replace(actor, state=ActorState.MISSING, node=view.name)
     return replace(actor, state=ActorState.ELSEWHERE if pods else ActorState.NO_PODS)
 

@@ -102,6 +102,8 @@ class _Shape:
         """For a nominated pod, the key that it would share with its replicas otherwise."""
         self.leading: Rejections | None = None
         """The results of their leading node filters, if their other filters read beyond a node."""
+        self.without_victims: Preemption | None = None
+        """The result of their preemption while there is no pod that they could evict."""
         self.waits_on: _OwnNode | None = None
         """Set while the pod waits for its victims to stop on the only node that it can use."""
 
@@ -189,7 +191,7 @@ class DecisionCache(Decisions):
         decision = None
         if rejections is not None and not rejections.fits:
             decision = (
-                self._preempt(pod, cluster, rejections)
+                self._preempt(pod, cluster, rejections, shape)
                 if _needs_dry_runs(pod, cluster)
                 else rejections.unschedulable_decision()
             )
@@ -300,10 +302,14 @@ class DecisionCache(Decisions):
             self._prepared[shape.siblings] = self._prepare(pod, cluster)
         return self._prepared[shape.siblings].reuse_for(pod, cluster)
 
-    def _preempt(self, pod: PodView, cluster: ClusterView, rejections: Rejections) -> Decision:
+    def _preempt(
+        self, pod: PodView, cluster: ClusterView, rejections: Rejections, shape: _Shape
+    ) -> Decision:
         if not _may_evict(pod, cluster, rejections):
-            filters = rejections.filters.reuse_for(pod, cluster)
-            return _refusal(rejections, preempt(filters, cluster, {}))
+            if shape.without_victims is None:
+                filters = rejections.filters.reuse_for(pod, cluster)
+                shape.without_victims = preempt(filters, cluster, {})
+            return _refusal(rejections, shape.without_victims)
         dry_runs = rejections.dry_runs
         if dry_runs.begin(cluster.snapshot.all(PodDisruptionBudget)):
             rejections.with_preemption = {}

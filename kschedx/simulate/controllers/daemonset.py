@@ -39,11 +39,6 @@ def _target_node(live: LivePod) -> str:
     return live.node or target_node_of(live.pod)
 
 
-def _nodes_for(world: World, item: DaemonSet) -> list[str]:
-    wanted = DaemonNodes(item)
-    return [name for name, node in sorted(world.cluster.nodes.items()) if wanted.include(node)]
-
-
 def _stays_on(world: World, item: DaemonSet, node: str) -> bool:
     """Return whether an existing pod of the DaemonSet may stay on the node.
 
@@ -82,7 +77,7 @@ class _SettledPods:
     def __init__(self, world: World, item: DaemonSet, revisions: Revisions) -> None:
         self.inputs = item, revisions
         self.snapshot = world.snapshot
-        self.should_run = set(_nodes_for(world, item))
+        self.should_run = set(DaemonNodes.of(item).names_in(world.cluster))
         self.on_node: dict[str, Sequence[LivePod]] = {}
         self.node_of: dict[str, str] = {}
         self.other_pods: list[str] = []
@@ -147,7 +142,7 @@ class _IncrementalSync:
         self._snapshot = self.world.snapshot
         if not changed:
             return
-        wanted, nodes = DaemonNodes(self.item), self.world.cluster.nodes
+        wanted, nodes = DaemonNodes.of(self.item), self.world.cluster.nodes
         self.should_run.difference_update(changed)
         self.should_run.update(n for n in changed if n in nodes and wanted.include(nodes[n]))
         self.due.update(changed)
@@ -432,4 +427,4 @@ class DaemonSetController(RevisionController[DaemonSet]):
         return self._sync is not None and self._sync.is_sure_to_complete()
 
     def desired_pods(self) -> int:
-        return len(_nodes_for(self.world, self.item))
+        return len(DaemonNodes.of(self.item).names_in(self.world.cluster))
