@@ -4,6 +4,8 @@ import pytest
 
 from kschedx.answers.drain import DrainPlan, simulate_drain
 from kschedx.render.text.fixes import render_fix
+from tests.autoscalers.node_pools import node_pool
+from tests.safety.failing_clusters import ClusterFile, karpenter_in_zone_a
 from tests.simulate.clusters import budget, choice, cluster, deployment, pod, stateful_set
 from tests.simulate.drains import HOST, ZONE, answer, pool, with_volumes
 
@@ -239,3 +241,26 @@ def test_a_command_waits_for_new_pods_only_after_the_patch_that_they_need():
     both = [each for each in scripts if "nodeSelector" in each and "rollout status" in each]
     assert both
     assert all(each.index("nodeSelector") < each.index("rollout status") for each in both)
+
+
+def test_a_command_waits_for_new_pods_only_after_their_node_pool_may_grow(tmp_path):
+    _, only_node = karpenter_in_zone_a()
+    items = node_pool(cpu=4), only_node, *deployment("web", "1", "a0"), NEVER
+
+    fixes = ClusterFile(tmp_path, *items).report("simulate-drain a0")["fixes"]
+
+    codes = [[step["code"] for step in fix["steps"]] for fix in fixes]
+    assert ["raise-node-pool-limit", "restart-elsewhere"] in codes
+
+
+def test_a_limit_that_two_blockers_need_is_raised_once(tmp_path):
+    _, only_node = karpenter_in_zone_a()
+    first = *deployment("api", "1", "a0", "a0"), budget("api", "api", maxUnavailable=1)
+    items = node_pool(cpu=4), only_node, *first, *deployment("web", "1", "a0"), NEVER
+
+    fixes = ClusterFile(tmp_path, *items).report("simulate-drain a0")["fixes"]
+
+    assert [step["code"] for step in fixes[0]["steps"]] == [
+        "raise-node-pool-limit",
+        "restart-elsewhere",
+    ]

@@ -356,7 +356,8 @@ class Remedies(Record):
         key = find, self.trial.edits, id(self.simulated)  # the search keeps all its simulations
         if key not in self.searched:
             self.searched[key] = find(self)
-        return map(self._with_cluster_edits, filter(None, self.searched[key]))
+        new = (tuple(e for e in edits if e not in self.trial.edits) for edits in self.searched[key])
+        return map(self._with_cluster_edits, filter(None, new))
 
     def _with_cluster_edits(self, edits: Edits) -> DrainTrial:
         trial = self.trial

@@ -14,13 +14,19 @@ from kschedx.cluster.views import ClusterView
 from kschedx.fixes.advice import advise
 from kschedx.fixes.commands import kubectl
 from kschedx.fixes.edits.added_nodes import AddNode
-from kschedx.fixes.edits.drains import BeforeDrain, InWorkload
+from kschedx.fixes.edits.drains import (
+    AddDrainOptions,
+    AddInstance,
+    BeforeDrain,
+    BudgetEdit,
+    OneNodeAtATime,
+    OrderNodes,
+    SetOperatorField,
+)
 from kschedx.fixes.edits.edit import Edits, PodEdit, Step, apply_to_workload
 from kschedx.fixes.edits.manual import waiting_step
 from kschedx.fixes.edits.moves import MovePod
-from kschedx.fixes.edits.nodes import NodeEdit
 from kschedx.fixes.edits.resources import LowerRequest
-from kschedx.fixes.edits.workloads import RaiseQuota
 from kschedx.fixes.fix import Fix, Fixes, for_manifests, steps
 from kschedx.risks.risk import Risk, RiskCode
 from kschedx.rows.effects import workload_name
@@ -50,6 +56,15 @@ _RESULTS: Final = {
     RiskCode.UNDONE: "nothing takes the replicas of {name} back",
     RiskCode.NO_ROLLOUT: "its next rollout completes",
 }
+_GIVING_NO_ROOM: Final = (
+    AddDrainOptions,
+    BeforeDrain,
+    BudgetEdit,
+    OneNodeAtATime,
+    OrderNodes,
+    SetOperatorField,
+)
+"""The edits for a drain that no new pod needs in order to start."""
 _MAKE_CHANGE: Final = waiting_step("make the change", "until you have made the change")
 
 
@@ -203,10 +218,9 @@ def _in_working_order(fix: Fix) -> Fix:
         is_needed = step.code in needed
         return can_wait, step.code != MovePod.code, not is_needed
 
-    early = PodEdit | InWorkload | NodeEdit | RaiseQuota
-    waits = any(isinstance(edit, BeforeDrain) for edit in fix.edits)
+    waits = any(isinstance(edit, BeforeDrain | AddInstance) for edit in fix.edits)
     pairs = zip(fix.edits, fix.steps, strict=False)
-    needed = {step.code for edit, step in pairs if waits and isinstance(edit, early)}
+    needed = {step.code for edit, step in pairs if waits and not isinstance(edit, _GIVING_NO_ROOM)}
     return replace(fix, steps=tuple(sorted(fix.steps, key=rank)))
 
 
