@@ -27,7 +27,7 @@ from kschedx.reports.upgrade import RolloutReport
 from kschedx.reports.what_if import Limit, MaximumReport
 from kschedx.risks.assessment import Assessment
 from kschedx.risks.outcomes import change_outcome
-from kschedx.risks.risk import ChangeOutcome
+from kschedx.risks.risk import ChangeOutcome, RiskCode
 from kschedx.rows.row import Label, Row, within_card
 from kschedx.scenarios.rollout.change import container_of, with_container, with_replicas
 from kschedx.scenarios.rollout.report import RolloutOutcome
@@ -377,7 +377,8 @@ class _Search(Record, dict=True):
             for row in (row for row in failing.rows if row.label in _LIMITING):
                 text = f"with {self._with_unit(self._text(steps + 1))}, {row.text}"
                 yield row if row.label is Label.UNSURE else replace(row, text=text)
-        for risk in self._report(steps).assessment.risks[:1] if steps else ():
+        risks = self._report(steps).assessment.risks if steps else ()
+        for risk in [each for each in risks if each.code is not RiskCode.UNDONE][:1]:
             yield Row(Label.HARM, f"with {self._amount(most)}, {risk.clause}")
         if not self._is_scaling:
             limit_now = self._container.resources.limits.get(resource)

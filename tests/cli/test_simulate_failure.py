@@ -141,3 +141,14 @@ def test_most_names_the_limit_that_ends_it():
 
     assert code == 0
     assert "ResourceQuota compute is full" in screen.rows["Why"]
+    assert screen.rows["Quota"].startswith(screen.rows["Why"].partition(", ")[0])
+
+
+def test_most_names_the_harm_that_its_figure_does(written):
+    cluster = written(
+        *NODES[:2], *deployment("web", "1", "a1", priority=9), *deployment("low", "3", "a2")
+    )
+
+    _, screen = answered("simulate-upgrade", "deploy/web", "--replicas=max", *cluster)
+
+    assert screen.rows["Harm"].startswith("with 8 replicas, Deployment default/low would end")
