@@ -68,6 +68,7 @@ def serve_far_away(bench: Bench, cluster: Iterable[Raw], *, add_ons: bool) -> No
         port = bench.servers.enter_context(slow_link(urlsplit(served.server).port or 0, seconds))
         path = bench.folder / f"{'add-ons' if add_ons else 'plain'}.{suffix}"
         write_kubeconfig(path, f"https://127.0.0.1:{port}", {"token": ADMIN})
+        bench.servers.callback(path.unlink)  # the next row needs a server of its own
 
 
 def small_apps() -> Iterator[Raw]:
