@@ -244,11 +244,13 @@ class _Touched(Record, dict=True):
         ready = [live for live in self._pods if live.ready]
         if effect.disruptions and Disruption.DELETED not in effect.disruptions:
             return _where_they_run(ready, len(self._pods)) if effect.goes_down else ""
+        recreates = isinstance(item, Rollable) and item.recreates and not effect.disruptions
         if len(self._pods) == 1:
-            return "it has only one replica"
+            why = ", which its strategy Recreate stops first" if recreates else ""
+            return f"it has only one replica{why}"
         if not effect.goes_down:
             return "a budget limits only evictions"
-        if isinstance(item, Rollable) and item.recreates and not effect.disruptions:
+        if recreates:
             return "its strategy Recreate stops all pods first"
         return "all its pods stop before a new one is Ready"
 

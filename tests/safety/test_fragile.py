@@ -180,3 +180,13 @@ def test_option_of_a_blocker_is_the_first_of_the_full_search(tmp_path, name):
     blockers = [each for each in listed["workloads"] if each["fragility"] == "blocks"]
     assert len(blockers) > 1
     assert {each["option"]["message"] for each in blockers} == {alone["fixes"][0]["message"]}
+
+
+def test_strategy_is_named_if_it_stops_the_only_replica_first(tmp_path):
+    web, *others = deployment("web", "1", "a0")
+    web["spec"]["strategy"] = {"type": "Recreate"}
+    cluster = ClusterFile(tmp_path, *in_zones(a=2), web, *others)
+
+    _, screen = cluster.screen("try kubectl rollout restart deploy/web")
+
+    assert "only one replica, which its strategy Recreate stops first" in screen
