@@ -378,6 +378,7 @@ class _Search(Record, dict=True):
                 text = f"with {self._with_unit(self._text(steps + 1))}, {row.text}"
                 yield row if row.label is Label.UNSURE else replace(row, text=text)
         risks = self._report(steps).assessment.risks if steps else ()
+        # What an autoscaler would undo has a note of its own.
         for risk in [each for each in risks if each.code is not RiskCode.UNDONE][:1]:
             yield Row(Label.HARM, f"with {self._amount(most)}, {risk.clause}")
         if not self._is_scaling:

@@ -81,14 +81,15 @@ class _Planning:
     def if_free(self, pod: Pod, name: str) -> Plan:
         """Return the pass as if a NodePool were Ready, unlimited, and got all that it orders."""
         node_pool, karpenter = self.snapshot.all(NodePool)[name], self._karpenter
-        key = name, _is_kept_off(pod, node_pool)
+        is_kept_off = _is_kept_off(pod, node_pool)
+        key = name, is_kept_off
         if key not in self._if_free:
             conditions = tuple(NodePoolCondition(name, "True") for name in READY_CONDITIONS)
             status = replace(node_pool.status, conditions=conditions)
             snapshot = self.snapshot.with_objects(
                 [replace(node_pool.with_limits({}), status=status)]
             )
-            if not _is_kept_off(pod, node_pool):
+            if not is_kept_off:  # else the pod itself would be left out
                 snapshot = snapshot.without_object(Pod, *self._unrelated_to(node_pool))
             available = karpenter.launches.without_sold_out(snapshot, name)
             self._if_free[key] = karpenter.provisioner.plan(available)

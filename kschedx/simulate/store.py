@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import copy
 from collections import Counter
-from operator import attrgetter
-from typing import Final
 
 from kschedx.api.meta import Object, kind_name
 from kschedx.api.storage import PersistentVolumeClaim
@@ -15,8 +13,6 @@ from kschedx.cluster.ownership import Owner, owner_of
 from kschedx.simulate.live_pod import LivePod
 from kschedx.simulate.pod_table import PodTable
 from kschedx.snapshot.kinds import WORKLOADS_BY_NAME
-
-_IS_ACTIVE: Final = attrgetter("active")
 
 
 class ObjectStore:
@@ -131,7 +127,7 @@ class ObjectStore:
 
     def active_pods_of(self, owner: Owner) -> list[LivePod]:
         """Return an owner's pods that are neither finished nor being deleted, in any order."""
-        return list(filter(_IS_ACTIVE, self.pods.with_keys(self.pods.keys_of(owner))))
+        return [live for live in self.pods.with_keys(self.pods.keys_of(owner)) if live.active]
 
     def pods_of_workload(self, owner: Owner) -> list[LivePod]:
         """Return the pods of a workload.
